@@ -692,3 +692,18 @@ tests:
               description: "Find the reader with raftmq queue offsets list. Start it or make it faster, before the retention removes its messages."
       - {eval_time: 26m, alertname: RaftMQStreamReaderLags}
       - {eval_time: 25m, alertname: RaftMQStreamReaderStopped}
+
+  - name: The backups stop, whichever node has written the last one
+    interval: 1m
+    input_series:
+      - {series: 'raftmq_last_backup_timestamp_seconds{job="mq",instance="a"}', values: 0x1700}
+      - {series: 'raftmq_last_backup_timestamp_seconds{job="mq",instance="b"}', values: 3600x1700}
+    alert_rule_test:
+      - {eval_time: 27h, alertname: RaftMQBackupIsOld}
+      - eval_time: 28h
+        alertname: RaftMQBackupIsOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: mq}
+            exp_annotations:
+              summary: "The last backup of mq is 1d 3h 0m 0s old"
+              description: "Find out why the backup job has stopped, and run raftmq backup."

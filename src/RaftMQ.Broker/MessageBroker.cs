@@ -27,6 +27,7 @@ public sealed partial class MessageBroker
         Peers = new PeerRpc(Node, configuration.Node.Value);
         Changes = new ClusterChanges(Node, configuration, Peers);
         RemoteClients = new RemoteClients(Peers, Clients, configuration.Node.Value);
+        Compactions = new Compactions(Node, Peers, upTo => Erase(upTo));
         Memory = new ByteBudget(Configuration.ClientBytes, Clock);
         Sweep = new Sweep(Clock);
         StreamGaps = new StreamGaps(Clock);
@@ -77,7 +78,15 @@ public sealed partial class MessageBroker
     /// </summary>
     public ServingPermit? Permit => Node.Status.Permit;
 
+    public bool HasOtherMembers => Node.Status.Membership?.Members.Count > 1;
+
     public string Version { get; init; } = "0.0.0";
+
+    /// <inheritdoc cref="RaftNode.Erase"/>
+    public Action<ulong> Erase { get; init; } = _ => { };
+
+    /// <summary>Is called when this node has sent the last byte of a backup.</summary>
+    public Action OnBackupWritten { get; set; } = () => { };
 
     /// <summary>The id of the cluster in 32 hexadecimal digits; null while the node is uninitialised.</summary>
     public string? ClusterId => Node.Status.Cluster is { IsSet: true } id ? id.ToString() : null;
@@ -99,6 +108,8 @@ public sealed partial class MessageBroker
     internal ClusterChanges Changes { get; }
 
     internal RemoteClients RemoteClients { get; }
+
+    internal Compactions Compactions { get; }
 
     internal SessionIds SessionIds { get; } = new();
 

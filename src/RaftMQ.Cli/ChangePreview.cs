@@ -72,9 +72,15 @@ internal static class ChangePreview
         return false;
     }
 
+    /// <summary>Asks before a removal, and says what cannot be undone.</summary>
+    /// <param name="removal">What will happen, for example <c>the queue jobs will be deleted</c>.</param>
+    public static async Task ConfirmRemovalAsync<T>(ApiCall call, string removal, Func<Task<T>> change)
+        where T : ApiReply => call.Confirm(removal + UndoOf(await call.Api.PreviewAsync(change)));
+
     /// <summary>An incomplete preview counts, because the change may do anything.</summary>
     public static bool IsDestructive(PreviewResponse preview) =>
-        preview is not { Complete: true, Dropped: 0, Expiring: null, PasswordsReplaced: 0, RightsNarrowed: 0 };
+        preview is not { Complete: true, Dropped: 0, Expiring: null, Overdue: null, Final: null }
+            or not { PasswordsReplaced: 0, RightsNarrowed: 0 };
 
     /// <inheritdoc cref="Confirmation.Require"/>
     public static void Confirm(ApiCall call, PreviewResponse preview)
@@ -89,6 +95,16 @@ internal static class ChangePreview
 
     public static string TextOf(PreviewResponse preview) =>
         string.Join('\n', LinesOf(preview, PreviewResponse.MaxChanges).Append(preview.Summary));
+
+    /// <summary>A node that has no memory for a preview must still be able to purge.</summary>
+    private static string UndoOf(ApiReply<PreviewResponse> reply) => (reply.Kind == ReplyKind.Done ? reply.Value : null) switch
+    {
+        { Final: true, Permanent: { } lost } preview => $"; {Plural.Of(lost, "message")} will be lost permanently"
+            + (preview.Changes.Any(change => change.Kind == "trash entry") ? ", including earlier ones in the trash" : ""),
+        { Final: true } => "; this cannot be undone",
+        null or { Complete: false } => "; the node could not find out whether this can be undone",
+        _ => "",
+    };
 
     /// <summary>New objects are only counted, in the summary. They come last in the list.</summary>
     private static IEnumerable<string> LinesOf(PreviewResponse preview, int max)

@@ -13,9 +13,12 @@ public readonly record struct ClusterVersions(int Oldest, int Newest)
 
     /// <summary>
     /// The oldest version in which the program works with peers and serves clients: that of the last release. The program only
-    /// replays the entries of an older version, and then raises the version.
+    /// replays the entries of an older version, and then raises the version. That stays so if an operator holds the version back.
     /// </summary>
-    public int OldestServed => Math.Max(Oldest, Newest - 1);
+    public int OldestServed => IsHeldBack ? Newest : Math.Max(Oldest, Newest - 1);
+
+    /// <summary>Whether the setting <c>maxClusterVersion</c> has lowered <see cref="Newest"/>. Peers do not learn that.</summary>
+    public bool IsHeldBack { get; init; }
 
     public bool Include(int version) => version >= Oldest && version <= Newest && version != 0;
 
@@ -27,7 +30,11 @@ public readonly record struct ClusterVersions(int Oldest, int Newest)
     public string? Validate(int version) => Include(version)
         ? null
         : $"the cluster is at version {version}, and this program understands {this}: "
-            + $"run {(version > Newest ? "a newer" : "an older")} raftmq on this node";
+            + (IsHeldBack ? "remove the setting maxClusterVersion"
+                : $"run {(version > Newest ? "a newer" : "an older")} raftmq on this node");
+
+    /// <summary>These versions without those above a given one, so that the cluster does not raise its version.</summary>
+    public ClusterVersions UpTo(int newest) => newest < Newest ? this with { Newest = newest, IsHeldBack = true } : this;
 
     /// <summary>
     /// Reads the cluster version from a configuration entry; null for any other entry. The rest of the entry is not read, because

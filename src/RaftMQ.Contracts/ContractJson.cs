@@ -32,6 +32,7 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(TrashListResponse))]
 [JsonSerializable(typeof(RestoreResponse))]
 [JsonSerializable(typeof(EraseResponse))]
+[JsonSerializable(typeof(CompactionResponse))]
 [JsonSerializable(typeof(ConsumerListResponse))]
 [JsonSerializable(typeof(QueuePublishRequest))]
 [JsonSerializable(typeof(ExchangePublishRequest))]

@@ -74,7 +74,11 @@ public sealed record ExchangeListResponse(
 
 /// <summary>The exchange is deleted.</summary>
 /// <param name="Bindings">How many bindings were deleted with the exchange.</param>
-public sealed record DeleteExchangeResponse(long Bindings);
+public sealed record DeleteExchangeResponse(long Bindings)
+{
+    /// <summary>The id of the entry of the trash that can undo the request; missing for none.</summary>
+    public uint? Trash { get; init; }
+}
 
 /// <summary>The parts of a message that decide its route.</summary>
 [Example("""{"routingKey": "order.paid"}""")]

@@ -51,8 +51,11 @@ public sealed record Overview
 /// <param name="WouldComeBack">Whether the voter would start again, and could connect to the others.</param>
 public sealed record NodeLoss(uint Node, bool ClusterGoesOn, bool WouldComeBack)
 {
-    /// <summary>Whether the cluster would go on, and the voter would come back.</summary>
-    public bool MayStop => ClusterGoesOn && WouldComeBack;
+    /// <summary>Whether the cluster would go on and serve its clients as before, and the voter would come back.</summary>
+    public bool MayStop => ClusterGoesOn && WouldComeBack && !HarmsClients;
+
+    /// <summary>Whether the other voters could not take the clients of the voter, or would confirm much more slowly.</summary>
+    public bool HarmsClients { get; init; }
 
     /// <summary>Why the voter should not be stopped; null if it may be.</summary>
     public string? Reason { get; init; }

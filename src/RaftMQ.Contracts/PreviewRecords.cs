@@ -3,7 +3,7 @@ namespace RaftMQ.Contracts;
 /// <summary>What a change would do now. Nothing was changed.</summary>
 /// <param name="Summary">The totals, in one sentence.</param>
 /// <param name="Complete">False if the preview has reached a limit of time or memory. The change may then do more.</param>
-/// <param name="Dropped">How many messages are dropped at once.</param>
+/// <param name="Dropped">How many messages are dropped at once, from queues or from the trash.</param>
 /// <param name="DeadLettered">How many messages go to a dead-letter target at once, or begin to wait for it.</param>
 /// <param name="PasswordsReplaced">How many users get another password, or lose their password.</param>
 /// <param name="RightsNarrowed">How many users may be allowed less than before.</param>
@@ -30,6 +30,20 @@ public sealed record PreviewResponse(
     /// their queue. Missing if there are none.
     /// </summary>
     public long? Expiring { get; init; }
+
+    /// <summary>How many of the dropped messages cannot be restored from the trash. Missing if there are none.</summary>
+    public long? Permanent { get; init; }
+
+    /// <summary>True if the trash cannot undo all of the removals; otherwise missing.</summary>
+    public bool? Final { get; init; }
+
+    /// <summary>How many queues and virtual hosts begin to refuse or block publishers. Missing if there are none.</summary>
+    public int? Refusing { get; init; }
+
+    /// <summary>
+    /// How many queues get a time to live that is shorter than their messages wait now. Missing if there are none.
+    /// </summary>
+    public int? Overdue { get; init; }
 }
 
 /// <summary>What a change would do to one object.</summary>

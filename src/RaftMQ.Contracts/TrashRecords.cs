@@ -14,15 +14,18 @@ public sealed record TrashEntryResponse(
     uint Id,
     [property: AllowedValues(
         "purged", "queue-deleted", "queue-expired", "message-deleted", "settings-changed", "policy-changed", "undeliverable",
-        "queue-ended", "refused")]
+        "queue-ended", "refused", "virtual-host-deleted")]
     string Cause,
     string Text, long TimeMs, long EndsMs, bool Kept, long Messages, long Bytes, long Lost)
 {
-    /// <summary>The queue that had the messages; missing if they waited in an exchange.</summary>
+    /// <summary>The queue that had the messages; missing for an exchange or a virtual host.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>The delayed exchange in which the messages waited.</summary>
+    /// <summary>The deleted exchange, or the delayed exchange in which the messages waited.</summary>
     public string? Exchange { get; init; }
+
+    /// <summary>The deleted virtual host, if the entry stands for all its contents.</summary>
+    public string? Vhost { get; init; }
 
     /// <summary>The user who has removed the messages; missing if the broker has acted by itself.</summary>
     public string? User { get; init; }
@@ -47,9 +50,9 @@ public sealed record TrashListResponse(
     int Total, long KeepsMs);
 
 /// <summary>The messages are back. The entry has ended, unless it still has bindings.</summary>
-/// <param name="Queue">The queue, or the delayed exchange, that has got the messages.</param>
+/// <param name="Queue">The queue, the exchange or the virtual host that has got the messages.</param>
 /// <param name="Messages">How many messages this request has brought back.</param>
-/// <param name="Created">Whether this request has created the queue again.</param>
+/// <param name="Created">Whether this request has created it again.</param>
 /// <param name="Bindings">How many bindings this request has added.</param>
 /// <param name="Notes">What has not come back, and why.</param>
 public sealed record RestoreResponse(string Queue, long Messages, bool Created, int Bindings, IReadOnlyList<string> Notes);
@@ -58,6 +61,13 @@ public sealed record RestoreResponse(string Queue, long Messages, bool Created, 
 /// <param name="Entries">How many entries were erased.</param>
 /// <param name="Messages">How many messages they had.</param>
 public sealed record EraseResponse(int Entries, long Messages);
+
+/// <summary>How far the nodes have removed erased messages from their disks.</summary>
+/// <param name="UpTo">The log index of the first request. Send it with each further request.</param>
+/// <param name="Complete">Whether no disk has a message any more that was gone at the first request.</param>
+/// <param name="Working">The nodes that have not finished.</param>
+/// <param name="Silent">The nodes that have not responded.</param>
+public sealed record CompactionResponse(long UpTo, bool Complete, IReadOnlyList<uint> Working, IReadOnlyList<uint> Silent);
 
 /// <summary>The result of a purge or a deletion.</summary>
 /// <param name="Messages">How many messages were removed.</param>

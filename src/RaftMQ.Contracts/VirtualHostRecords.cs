@@ -15,4 +15,8 @@ public sealed record CreateVirtualHostResponse(string Vhost, bool Created);
 
 /// <summary>The virtual host is deleted.</summary>
 /// <param name="Queues">How many queues the virtual host had.</param>
-public sealed record DeleteVirtualHostResponse(long Queues);
+public sealed record DeleteVirtualHostResponse(long Queues)
+{
+    /// <summary>The id of the entry in the trash of the virtual host / that can undo the request; missing for none.</summary>
+    public uint? Trash { get; init; }
+}

@@ -1,4 +1,5 @@
 using System.Net.ServerSentEvents;
+using RaftMQ.Node.Scheduling;
 
 namespace RaftMQ.Monitoring;
 
@@ -11,6 +12,9 @@ public sealed class MonitorSession
 {
     /// <summary>Ports rarely change, so a list of ports may be this old.</summary>
     private static readonly TimeSpan MaxAgeOfPorts = TimeSpan.FromSeconds(5);
+
+    /// <summary>A node that has just started or joined may need a moment to catch up.</summary>
+    private const int RemovalChecks = 4;
 
     private readonly BrokerSession _session;
     private readonly NodeMonitor _monitor;
@@ -76,6 +80,22 @@ public sealed class MonitorSession
         is not { } reason ? null
         : Caller.Role >= UserRole.Monitor ? reason
         : $"node {_monitor.Node} should not be stopped now; a user with the role monitor sees why";
+
+    /// <exception cref="ProblemException">The cluster would have no leader after the removal of this member.</exception>
+    public async Task RequireRemovableAsync(uint node)
+    {
+        for (int check = 1; (await _monitor.Poll.GetAsync(TimeSpan.Zero, Aborted)).Reserve.WhyNotRemove(node) is { } why; check++)
+        {
+            if (check == RemovalChecks)
+            {
+                throw new ProblemException(Problem.Of(
+                    Reason.ChangeRefused, $"node {node} is not removed, because the cluster would stop: {why.Text}",
+                    $"{why.Advice}; to remove it anyway, use raftmq cluster remove {node} --force"));
+            }
+
+            await Task.Delay(TimeSpan.FromSeconds(1), Scheduler.Current.Stopwatch, Aborted);
+        }
+    }
 
     /// <summary>The part of the overview that the client may see. The overview is at most about a second old.</summary>
     public async Task<Overview> GetOverviewAsync()

@@ -39,6 +39,12 @@ public sealed class NodeMonitor
     /// <summary>Returns the days until a certificate that the node uses expires; null without TLS.</summary>
     public Func<double?> CertificateDaysLeft { get; set; } = () => null;
 
+    /// <summary>Returns whether the certificate for clients names a host. True without TLS.</summary>
+    public Func<string, bool> CertificateNames { get; set; } = _ => true;
+
+    /// <summary>Returns when this node has last written a complete backup; null if it never has.</summary>
+    public Func<DateTimeOffset?> FindLastBackup { get; set; } = () => null;
+
     /// <summary>Returns the health of this node's links to the other members.</summary>
     public Func<LinkHealth[]> DescribeLinks { get; set; } = () => [];
 
@@ -61,6 +67,9 @@ public sealed class NodeMonitor
     public IReadOnlyList<OpenPort> Ports { get; set; } = [];
 
     public IReadOnlyList<ThreadLoad> Threads { get; set; } = [];
+
+    /// <inheritdoc cref="SyncTimes.Usual"/>
+    public Func<TimeSpan> FindSyncTime { get; set; } = () => TimeSpan.Zero;
 
     /// <summary>How many files the process may have open; null if unknown.</summary>
     public int? MaxOpenFiles { get; set; }
@@ -157,6 +166,10 @@ public sealed class NodeMonitor
         _ => null,
     };
 
+    /// <summary>Whether this node may be stopped, by replies that are at most a second old.</summary>
+    public async Task<bool> MayStopAsync() =>
+        (await Poll.GetAsync(TimeSpan.FromSeconds(1), CancellationToken.None)).Reserve.WhyNotStop() is null;
+
     /// <summary>The ports that accept connections now. AMQP and MQTT are closed while the node serves no clients.</summary>
     public IEnumerable<OpenPort> OpenPorts() =>
         Status.Permit?.HasEnded == true || IsStopping ? Ports.Where(port => !port.IsForConnectedClients) : Ports;
@@ -217,6 +230,12 @@ public sealed class NodeMonitor
             FolderFault = FindFolderFault(),
             RecentCrashes = CountRecentCrashes(),
             Refusals = OwnRefusals(),
+            ConnectionRoom = _broker.Clients.Counts.Report().Where(limit => limit.Name == LimitReport.MaxConnections)
+                .Min(limit => Math.Max(0, limit.Limit!.Value - limit.Used) as long?),
+            LacksNameInCertificate = status.Membership?.Find(Options.Node) is { } self
+                && Uri.TryCreate($"https://{self.ClientAddress}", UriKind.Absolute, out Uri? url)
+                && !CertificateNames(url.IdnHost),
+            SyncMs = (int)FindSyncTime().TotalMilliseconds,
         };
     }
 
@@ -307,6 +326,15 @@ internal sealed record NodeFacts(
 
     /// <summary>See <see cref="NodeMonitor.RecentRefusals"/>.</summary>
     public FoundError[]? Refusals { get; init; }
+
+    /// <summary>How many more connections the node accepts from its largest virtual host and user; null if unknown.</summary>
+    public long? ConnectionRoom { get; init; }
+
+    /// <summary>Whether clients that connect to the node's client address would refuse its certificate.</summary>
+    public bool LacksNameInCertificate { get; init; }
+
+    /// <inheritdoc cref="SyncTimes.Usual"/>
+    public int SyncMs { get; init; }
 
     public LinkHealth LinkTo(uint node) => Links?.FirstOrDefault(link => link.Node == node) ?? new(node);
 

@@ -20,6 +20,9 @@ public readonly record struct NodeGauges(
 
     public long DeduplicationIds { get; init; }
 
+    /// <inheritdoc cref="QueueReplica.ErasedUpTo"/>
+    public ulong ErasedUpTo { get; init; }
+
     internal static NodeGauges Of(QueueReplica replica, long folderBytes)
     {
         (int entries, long bytes) = replica.Core.Role == Role.Leader ? replica.Core.Uncommitted : default;
@@ -33,6 +36,7 @@ public readonly record struct NodeGauges(
             Policies = replica.Machine.Used(Resource.Policies),
             Offsets = replica.Machine.Used(Resource.Offsets),
             DeduplicationIds = replica.Machine.Used(Resource.DeduplicationIds),
+            ErasedUpTo = replica.ErasedUpTo.Value,
         };
     }
 }

@@ -15,6 +15,15 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether long queues are packed into blocks (src/RaftMQ.Queues/README.md#packed-blocks).</summary>
     public bool PacksMessages => Version >= 4;
 
+    /// <summary>Whether the trash takes deleted virtual hosts and exchanges (<see cref="TrashedDefinitions"/>).</summary>
+    public bool TrashesDefinitions => Version >= 4;
+
+    /// <summary>Whether the trash follows its <see cref="EvictionOrder"/>. Version 3 evicts the oldest entry.</summary>
+    public bool EvictsByGain => Version >= 4;
+
+    /// <summary>Whether a permanent purge or deletion also erases the earlier entries of its queue from the trash.</summary>
+    public bool ErasesEarlierEntries => Version >= 4;
+
     /// <summary>Whether <see cref="Transaction.UsesHeadroom"/> and <see cref="Transaction.IsPipelined"/> exist.</summary>
     public bool HasHeadroom => Version >= 4;
 

@@ -11,6 +11,30 @@ public sealed partial class QueueEngine
     /// <summary>The size of the whole state in bytes: <see cref="MemoryBytes"/> and the trash.</summary>
     public long MemoryBytesWithTrash => _state.MemoryBytesWithTrash;
 
+    /// <summary>
+    /// Whether the trash has entries whose messages did not fit into the memory of this process. Until these are evicted, the
+    /// state cannot be encoded or copied (src/RaftMQ.Queues/README.md#a-trash-that-does-not-fit).
+    /// </summary>
+    public bool HasUnloadedTrash => _state.Trash.Unloaded.Count > 0;
+
+    /// <summary>An <see cref="EngineLimits.MaxTrashBytes"/> that evicts all such entries; null if there are none.</summary>
+    public long? RoomWithoutUnloadedTrash => HasUnloadedTrash ? _state.Trash.Unloaded.Min(entry => entry.DiskBytes) - 1 : null;
+
+    /// <summary>Evicts these entries without a log entry. Only for a state from which a new cluster begins.</summary>
+    public void EvictUnloadedTrash()
+    {
+        foreach (TrashEntry entry in _state.Trash.Unloaded.ToArray())
+        {
+            _state.Trash.Evict(entry, TrashState.Evicted);
+        }
+    }
+
+    /// <summary>The entries whose messages a user has removed, and that were kept at first, but have lost their room.</summary>
+    public IEnumerable<TrashInfo> EvictedTrash() => _state.Trash.Hosts.SelectMany(host => host.Notices).OrderDescending()
+        .Select(id => _state.Trash.Find(id)!)
+        .Where(entry => entry is { WasEvictedEarly: true, Removal.User.IsEmpty: false })
+        .Where(entry => entry.Lost > 0 || entry.Removal.DeletedHost is not null).Select(InfoOf);
+
     public TrashUse TrashUseOf(uint virtualHost) => _state.Trash.Of(virtualHost)?.Use ?? default;
 
     public TrashInfo? FindTrash(uint id) => _state.Trash.Find(id) is { } entry ? InfoOf(entry) : null;
@@ -55,12 +79,13 @@ public sealed partial class QueueEngine
     {
         EndsMs = Trashing.EndOf(entry, _state.Limits),
         IsOpen = entry.IsOpen,
-        Messages = entry.Queue?.Messages.Count ?? 0,
-        Bytes = entry.Queue?.Messages.Bytes ?? 0,
+        Messages = (entry.Queue?.Messages.Count ?? 0) + _state.Trash.UseBehind(entry).Messages,
+        Bytes = (entry.Queue?.Messages.Bytes ?? 0) + _state.Trash.UseBehind(entry).Bytes,
         Lost = entry.Lost,
         Restored = entry.Restored,
         Layers = entry.Queue?.Layers,
         Bindings = entry.Bindings.All,
+        Definitions = entry.Definitions,
         Offsets = (entry.Queue?.Offsets ?? StoredOffsets.None).ByName,
     };
 }

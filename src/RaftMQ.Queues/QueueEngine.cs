@@ -107,11 +107,12 @@ public sealed partial class QueueEngine
     /// The log time at which the leader should propose the next <see cref="Operations.AdvanceTime"/>, in milliseconds. 0 means at
     /// once; <see cref="long.MaxValue"/> means that nothing is due.
     /// </summary>
-    public long NextAdvanceMs =>
-        _state.VirtualHosts.FirstDeleted is not null || _state.Topology.FirstDeleted is not null
-        || _state.Queues.PendingCleanup.Count > 0
-        || _state.Queues.FirstToPack is not null || _state.Trash.FirstToPack is not null ? 0
+    public long NextAdvanceMs => IsCleaningUp || _state.Queues.FirstToPack is not null || _state.Trash.FirstToPack is not null ? 0
         : Math.Min(_state.Queues.NextDueMs, Math.Min(_state.RequestKeys.NextDropMs, Trashing.NextDueMs(_state)));
+
+    /// <summary>Whether something that was deleted is still a part of the state.</summary>
+    public bool IsCleaningUp => _state.VirtualHosts.FirstDeleted is not null || _state.Topology.FirstDeleted is not null
+        || _state.Queues.PendingCleanup.Count > 0;
 
     internal EngineState State => _state;
 
@@ -193,14 +194,12 @@ public sealed partial class QueueEngine
     /// <param name="chunks">The output of <see cref="EngineSnapshot.Encode"/>, with the same chunk boundaries.</param>
     /// <param name="stateHash">The hash that the state must have.</param>
     /// <param name="features">The <see cref="Features"/> of the captured engine. The chunks do not contain them.</param>
-    /// <param name="checkSize">A callback that gets <see cref="MemoryBytes"/> and the limits before anything is restored. The
-    /// callback may throw.</param>
+    /// <param name="limit">The memory that the state may use; null for no limit.</param>
     /// <exception cref="FormatException">The bytes are damaged, or belong to another state.</exception>
     public static QueueEngine Restore(
-        IEnumerable<ReadOnlyMemory<byte>> chunks, ulong stateHash, ClusterFeatures features,
-        Action<long, EngineLimits>? checkSize = null)
+        IEnumerable<ReadOnlyMemory<byte>> chunks, ulong stateHash, ClusterFeatures features, StateLimit? limit = null)
     {
-        var decoder = new SnapshotDecoder(features, isDryRun: false, checkSize);
+        var decoder = new SnapshotDecoder(features, isDryRun: false, limit);
         foreach (ReadOnlyMemory<byte> chunk in chunks)
         {
             decoder.Add(chunk);

@@ -64,6 +64,15 @@ public sealed partial class QueueReplica
             case SnapshotSavedInput saved:
                 _snapshots.OnSaved(saved);
                 break;
+            case ErasureInput erasure:
+                _snapshots.Erasure.OnAsked(erasure);
+                break;
+            case SegmentsEndedInput ended:
+                _snapshots.Erasure.OnSegmentsEnded(ended);
+                break;
+            case ErasureEndedInput ended:
+                _snapshots.Erasure.OnEnded(ended);
+                break;
             case LogReleasedInput released:
                 _persister.OnReleased(released.UpTo);
                 break;

@@ -197,6 +197,9 @@ public sealed partial class QueueReplica
     /// <inheritdoc cref="SnapshotScheduler.FailedCheck"/>
     public string? FailedSnapshotCheck => _snapshots.FailedCheck;
 
+    /// <inheritdoc cref="ErasureScheduler.ErasedUpTo"/>
+    public LogIndex ErasedUpTo => _snapshots.Erasure.ErasedUpTo;
+
     /// <summary>The cluster's version after the last applied entry; 0 before the first entry.</summary>
     public int ClusterVersion => _version.Applied;
 

@@ -23,6 +23,9 @@ public sealed record StopInput(bool HandOver) : ClientInput;
 /// <param name="HeadroomBytes">By how much the state may still grow; null if the heap has room.</param>
 public sealed record HeapPressureInput(long? HeadroomBytes) : ClientInput;
 
+/// <summary>An operator wants no message on this disk that had left the state at an entry. Repeating this is harmless.</summary>
+public sealed record ErasureInput(LogIndex UpTo) : ClientInput;
+
 /// <summary>A test ends the node as a crash would. The replica ends at once, and sends nothing more.</summary>
 public sealed record KillInput : ClientInput;
 
@@ -107,6 +110,12 @@ public sealed record SnapshotSavedInput(long Bytes, string? FailedCheck = null) 
 /// <summary>The disk may delete the log up to an entry, because the oldest snapshot contains these entries.</summary>
 public sealed record LogReleasedInput(LogIndex UpTo) : ReplicaInput;
 
+/// <summary>The log continues in a file without old data. A snapshot up to this entry lets the disk delete all others.</summary>
+public sealed record SegmentsEndedInput(LogIndex Last) : ReplicaInput;
+
+/// <param name="IsComplete">False if the erasure has to begin again.</param>
+public sealed record ErasureEndedInput(bool IsComplete) : ReplicaInput;
+
 /// <summary>The reply to a <see cref="SnapshotRead"/>.</summary>
 public sealed record SnapshotLoadedInput(SnapshotLoad Request, ReadOnlyMemory<byte> Data, bool IsLast) : ReadResultInput
 {
@@ -139,6 +148,9 @@ public sealed record DiskSpaceInput(WalSpace Space, long FreeBytes, long? Budget
     /// The free space that the virtual hosts share (<see cref="WriteAheadLog.UnusedBytes"/>); null if it is not known.
     /// </summary>
     public long? UnusedBytes { get; init; }
+
+    /// <summary>The unit in which space returns.</summary>
+    public int SegmentBytes { get; init; }
 
     /// <inheritdoc cref="WriteAheadLog.Headroom"/>
     public (long Left, long Size) Headroom { get; init; }

@@ -11,6 +11,9 @@ public static class DataFolder
     /// <summary>The file in which the process around a node remembers its crashes.</summary>
     public const string CrashesName = "crashes";
 
+    /// <summary>An empty file whose date is that of the node's last backup.</summary>
+    public const string LastBackupName = "last-backup";
+
     internal const string DiscardMark = "discard";
 
     /// <summary>

@@ -46,8 +46,11 @@ internal static class DerivedState
 
         yield return new { state.Trash.Use, state.Trash.SnapshotBytes, Oldest = state.Trash.Oldest?.Id };
         yield return new { Queue = state.Queues.FirstToPack?.Id, Entry = state.Trash.FirstToPack?.Id };
+        state.Trash.UpdateEvictionOrder();
         foreach (HostTrash host in state.Trash.Hosts)
         {
+            yield return string.Join(',', Enum.GetValues<TrashResource>()
+                .Select(each => (host.Order.First(each), host.Order.OfRoutine(each), host.Order.OfOthers(each))));
             yield return new { host.Use, Kept = string.Join(',', host.Kept), Notices = string.Join(',', host.Notices) };
         }
 

@@ -3,5 +3,4 @@ name: raftmq
 description: One cluster (a cell) of RaftMQ, a replicated, durable message broker
 version: 0.3.0
 appVersion: 0.3.0
-# The action "sleep" of preStop needs 1.30.
 kubeVersion: ">=1.30.0-0"

@@ -60,6 +60,14 @@ groups:
           summary: "{{ $labels.job }} cannot afford to lose node {{ $labels.member }}"
           description: "Do not stop that node. Run raftmq cluster status, which says why and what to do."
 
+      - alert: RaftMQBackupIsOld
+        expr: time() - max by (job) (raftmq_last_backup_timestamp_seconds) > 26 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
+          description: "Find out why the backup job has stopped, and run raftmq backup."
+
       - alert: RaftMQTwoClusters
         expr: sum by (job) (raftmq_raft_role{role="leader"}) > 1
         for: 2m

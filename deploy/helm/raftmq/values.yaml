@@ -124,6 +124,9 @@ resources:
   limits:
     memory: 1Gi
 
+# How long a pod that is to stop waits until the cluster can do without it. Then it stops anyway.
+stopWaitSeconds: 120
+
 # Two nodes on one machine would fail together. Use false only to try the chart.
 oneNodePerMachine: true
 

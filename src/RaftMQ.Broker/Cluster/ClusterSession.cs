@@ -45,7 +45,13 @@ public sealed class ClusterSession
         return new MemberMove(new NodeId(node), peer, client);
     });
 
-    public Task RemoveMemberAsync(uint node) => ChangeAsync(UserRole.Admin, () => new MemberRemoval(new NodeId(node)));
+    /// <summary>Removes a member. Needs the role admin.</summary>
+    /// <param name="checkAsync">Throws if the removal is refused.</param>
+    public Task RemoveMemberAsync(uint node, Func<Task> checkAsync) => AuditAsync(UserRole.Admin, async () =>
+    {
+        await checkAsync();
+        await _broker.Changes.ExecuteAsync(new MemberRemoval(new NodeId(node)), _session.Aborted);
+    });
 
     /// <summary>The limits of the cluster, from the log entries that this node has applied. Never waits.</summary>
     public EngineLimits GetLimits() =>
@@ -81,6 +87,19 @@ public sealed class ClusterSession
     /// <exception cref="ProblemException">The backup could not begin, or the written data is incomplete.</exception>
     public Task WriteBackupAsync(Stream output) => AuditAsync(UserRole.Admin, () => CopyBackupAsync(output));
 
+    /// <summary>Lets all nodes remove the bytes of erased messages from their disks. Needs the role admin.</summary>
+    /// <param name="upTo">Continues an earlier call; null for all messages that are gone now.</param>
+    public async Task<CompactionResponse> CompactAsync(ulong? upTo)
+    {
+        if (upTo is null)
+        {
+            await AuditAsync(UserRole.Admin, () => _session.ReadAsync(static _ => true).AsTask());
+        }
+
+        await _session.Caller.RequireAsync(UserRole.Admin, _session.Aborted);
+        return await _broker.Compactions.ContinueAsync(upTo ?? _session.LastIndex);
+    }
+
     private async Task CopyBackupAsync(Stream output)
     {
         if (_broker.Node.Status.IsStaleStandby)
@@ -102,6 +121,8 @@ public sealed class ClusterSession
             {
                 await output.WriteAsync(chunk, _session.Aborted);
             }
+
+            _broker.OnBackupWritten();
         }
         catch (BackupEndedException ended) when (ended.Outcome == RequestOutcome.ReadFailed)
         {

@@ -94,6 +94,8 @@ internal readonly record struct PeerReply<T>(uint Node, T? Value, bool WasSent)
 [JsonSerializable(typeof(ReplyAddressReply))]
 [JsonSerializable(typeof(CountRequest))]
 [JsonSerializable(typeof(CountReply))]
+[JsonSerializable(typeof(CompactionRequest))]
+[JsonSerializable(typeof(CompactionReply))]
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     RespectNullableAnnotations = true,

@@ -23,6 +23,7 @@ internal sealed class PreviewNode(BrokerSession real) : IQueueService, IAsyncDis
     private ScratchEngine? _scratch;
     private TimeSpan _spent;
     private long _freeBytes;
+    private long _allocatedBytes;
 
     /// <summary>Set and disposed on the replica's thread, which may run a read after its caller has given up.</summary>
     private EngineSnapshot? _snapshot;
@@ -110,7 +111,9 @@ internal sealed class PreviewNode(BrokerSession real) : IQueueService, IAsyncDis
         ByteBudget memory = real.Broker.Memory;
         StopIf(memory.IsUnderPressure, PreviewStop.Memory);
         (EngineSnapshot? snapshot, long nowMs) = await real.ScanAsync(
-            state => (_isReleased ? null : _snapshot ??= state.Capture(), real.NowMsOf(state)), isLarge: false);
+            state => (_isReleased || state.HasUnloadedTrash ? null : _snapshot ??= state.Capture(), real.NowMsOf(state)),
+            isLarge: false);
+        StopIf(snapshot is null, PreviewStop.Memory);
         _freeBytes = Math.Min(_limits.MaxBytes, memory.Limit - memory.UsedBytes) - ScratchEngine.BytesOfCopy(snapshot!);
 
         var scratch = new ScratchEngine(snapshot!, nowMs);
@@ -140,7 +143,7 @@ internal sealed class PreviewNode(BrokerSession real) : IQueueService, IAsyncDis
         long began = Scheduler.Current.Stopwatch.GetTimestamp();
         apply();
         _spent += Scheduler.Current.Stopwatch.GetElapsedTime(began);
-        _freeBytes -= GC.GetAllocatedBytesForCurrentThread() - allocated;
+        _allocatedBytes += GC.GetAllocatedBytesForCurrentThread() - allocated;
         return ContinueAsync(_scratch!, cancellation);
     }
 
@@ -154,13 +157,16 @@ internal sealed class PreviewNode(BrokerSession real) : IQueueService, IAsyncDis
         for (bool hasWork = true; hasWork;)
         {
             cancellation.ThrowIfCancellationRequested();
-            StopIf(_freeBytes < 0 || real.Broker.Memory.IsUnderPressure, PreviewStop.Memory);
+
+            // Most allocations are garbage. The copy cannot keep more than its state is charged.
+            long keptBytes = scratch.IsCopied ? Math.Min(_allocatedBytes, scratch.Engine.MemoryBytesWithTrash) : 0;
+            StopIf(keptBytes > _freeBytes || real.Broker.Memory.IsUnderPressure, PreviewStop.Memory);
             StopIf(_spent >= _limits.MaxWork, PreviewStop.Time);
             long allocated = GC.GetAllocatedBytesForCurrentThread();
             long began = Scheduler.Current.Stopwatch.GetTimestamp();
             bool isMeasured = scratch.IsCopied;
             hasWork = scratch.Continue();
-            _freeBytes -= isMeasured ? GC.GetAllocatedBytesForCurrentThread() - allocated : 0;
+            _allocatedBytes += isMeasured ? GC.GetAllocatedBytesForCurrentThread() - allocated : 0;
             await TimeSlices.YieldAsync();
             _spent += Scheduler.Current.Stopwatch.GetElapsedTime(began);
         }

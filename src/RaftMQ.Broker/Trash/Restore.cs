@@ -3,8 +3,8 @@ using RaftMQ.Broker.Exchanges;
 namespace RaftMQ.Broker.Trash;
 
 /// <summary>
-/// Undoes a removal: declares the queue if it is missing, moves the messages back, and then adds the bindings and the stored
-/// offsets of a deleted queue. The entry ends last, and each step can be repeated. So a repeated restore only continues.
+/// Undoes a removal: declares the queue or the exchange if it is missing, moves the messages back, and then adds the bindings and
+/// the stored offsets. The entry ends last, and each step can be repeated. So a repeated restore only continues.
 /// </summary>
 /// <remarks>The bindings come after the messages, so that new messages do not overtake the old ones.</remarks>
 internal sealed class Restore(BrokerSession session, TrashInfo entry, RestoreTrash move)
@@ -29,7 +29,35 @@ internal sealed class Restore(BrokerSession session, TrashInfo entry, RestoreTra
     private bool IsToMqttClient => entry.Removal.IsRoutine && move.Target.IsEmpty && !Target.IsOfExchange
         && MqttQueues.RoleByName($"{Target}") != QueueRole.Ordinary;
 
-    public async Task<RestoreResponse> RunAsync()
+    public Task<RestoreResponse> RunAsync() =>
+        entry.Definitions.Count > 0 && move.Target.IsEmpty ? RestoreExchangeAsync() : RestoreQueueAsync();
+
+    private async Task<RestoreResponse> RestoreExchangeAsync()
+    {
+        var definitions = new DefinitionRestore(session, entry.Definitions.For(Target.VirtualHost));
+        await definitions.RequirePermissionsAsync();
+        _isCreated = await definitions.RunAsync<DeclareExchange>() > 0;
+        int added = await definitions.RunAsync<Bind>();
+
+        // The delayed messages come last, because a due one needs its bindings at once.
+        if (entry.Messages > 0 || entry.IsOpen)
+        {
+            await MoveMessagesAsync();
+        }
+
+        if (definitions.LacksObjects)
+        {
+            definitions.Notes.Enqueue("the trash keeps the entry; to add these bindings, restore it again");
+        }
+        else
+        {
+            await EndEntryAsync();
+        }
+
+        return new RestoreResponse($"{Target}", _messages, _isCreated, added, [.. definitions.Notes]);
+    }
+
+    private async Task<RestoreResponse> RestoreQueueAsync()
     {
         bool exists = await session.ReadAsync(state => state.ViewOf(Target) is not null);
         DeclareQueue? declare = exists || !RestoresQueue ? null

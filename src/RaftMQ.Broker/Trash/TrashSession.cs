@@ -27,6 +27,8 @@ public sealed class TrashSession(BrokerSession session)
             TrashCause.Undeliverable => $"undeliverable messages of {place}",
             TrashCause.QueueEnded => $"end of {place}",
             TrashCause.Refused => $"refused publishes of {place}",
+            TrashCause.VirtualHostDeleted when removal.DeletedHost is not null => $"deletion of the virtual host {place}",
+            TrashCause.VirtualHostDeleted => $"deletion of {place} with its virtual host",
         };
 #pragma warning restore CS8524
     }
@@ -50,7 +52,14 @@ public sealed class TrashSession(BrokerSession session)
     /// <param name="after">The last message of the previous page; null for the first page.</param>
     public async Task<(PeekedMessage[] Messages, bool HasMore)> PeekAsync(uint id, MessageHandle? after, int maxMessages)
     {
-        QueueName source = (await GetAsync(id)).Removal.Queue;
+        Removal removal = (await GetAsync(id)).Removal;
+        if (removal.DeletedHost is not null)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.RestoreBlocked, $"entry {id} is a whole virtual host", "restore it to see its queues and messages"));
+        }
+
+        QueueName source = removal.Queue;
         (StoredMessage Stored, Delivery Delivery, GroupMember? Group)[] ahead = [];
         IReadOnlyList<ReceivedMessage> loaded = await session.ScanMessagesAsync(Find, session.ReservePayloads(), session.Aborted);
         return (
@@ -79,6 +88,13 @@ public sealed class TrashSession(BrokerSession session)
                 "only a backup can have these messages"));
         }
 
+        if (entry.Removal.DeletedHost is not null)
+        {
+            return target is null ? await new HostRestore(session, entry, renewsExpired).RunAsync()
+                : throw new ProblemException(Problem.Of(
+                    Reason.RestoreBlocked, $"entry {id} is a whole virtual host, and cannot go to a queue", "name no queue"));
+        }
+
         Utf8Text other = target is { } name && name != entry.Removal.Queue ? new(name.Utf8) : default;
         var move = new RestoreTrash(id, entry.Removal.Queue, other) { RenewsExpired = renewsExpired };
         return await new Restore(session, entry, move).RunAsync();
@@ -95,33 +111,56 @@ public sealed class TrashSession(BrokerSession session)
         return (await session.ExecuteAsync(EraseTrash.AllOf(VirtualHost), "")).Reply.Erased;
     }
 
-    /// <summary>
-    /// Tells how to undo a removal that this session has just made. The removal has succeeded, so a failed read is no error.
-    /// </summary>
+    /// <summary>Tells how to undo a purge or a deletion that this session has just made.</summary>
     public async Task<RemovalResponse> DescribeAsync(Removed removed)
     {
-        ReadResult<TrashInfo?> read = removed.Cause is not { } cause ? default : await session.Node.ReadLocalAsync(
-            state => state.TrashOf(VirtualHost).Take(RecentEntries).FirstOrDefault(
-                each => each.Removal.QueueId == removed.QueueId && each.Removal.Cause == cause && IsOwn(each)),
-            session.Aborted);
+        TrashInfo? entry = removed.Cause is not { } cause ? null
+            : await FindRecentAsync(VirtualHost, each => each.QueueId == removed.QueueId && each.Cause == cause);
         return new RemovalResponse(removed.Messages)
         {
-            Trash = read.Value is { State: TrashState.Kept } kept ? kept.Id : null,
-            TrashFull = read.Value?.State == TrashState.Evicted ? true : null,
+            Trash = entry is { State: TrashState.Kept } ? entry.Id : null,
+            TrashFull = entry?.State == TrashState.Evicted ? true : null,
         };
+    }
+
+    /// <summary>The id of the entry that has an exchange which this session has just deleted; null for none.</summary>
+    public async Task<uint?> EntryOfExchangeAsync(Utf8Text name)
+    {
+        var place = QueueName.OfExchange(VirtualHost, name);
+        TrashInfo? entry = await FindRecentAsync(VirtualHost, each => each.Queue == place && each.IsOfWholeQueue);
+        return entry is { State: TrashState.Kept } ? entry.Id : null;
+    }
+
+    /// <summary>The id of the entry that has a deleted virtual host; null for none.</summary>
+    public async Task<uint?> EntryOfVirtualHostAsync(uint id)
+    {
+        TrashInfo? entry = await FindRecentAsync(virtualHost: 0, each => each.DeletedHost == id);
+        return entry is { State: TrashState.Kept } ? entry.Id : null;
+    }
+
+    /// <summary>
+    /// Whether the client may see an entry, in any virtual host. A topic permission may forbid some messages of a delayed
+    /// exchange. So a user with topic permissions does not see such an entry at all.
+    /// </summary>
+    public bool MaySee(TrashInfo entry)
+    {
+        (QueueName source, Caller caller) = (entry.Removal.Queue, session.Caller);
+        return caller.Role == UserRole.Admin
+            || (IsOwn(entry) && entry.Removal.DeletedHost is null && !(source.IsOfExchange && caller.HasTopicPermissions)
+                && caller.MayRead(source, 0, default));
+    }
+
+    /// <summary>The removal has succeeded, so a failed read is no error.</summary>
+    private async Task<TrashInfo?> FindRecentAsync(uint virtualHost, Func<Removal, bool> matches)
+    {
+        ReadResult<TrashInfo?> read = await session.Node.ReadLocalAsync(
+            state => state.TrashOf(virtualHost).Take(RecentEntries).FirstOrDefault(each => matches(each.Removal) && IsOwn(each)),
+            session.Aborted);
+        return read.Value;
     }
 
     private bool IsOwn(TrashInfo entry) => $"{entry.Removal.User}" == session.Caller.Login.User;
 
-    /// <summary>
-    /// A topic permission may forbid some messages of a delayed exchange. So a user with topic permissions does not see such an
-    /// entry at all.
-    /// </summary>
-    private bool IsVisible(TrashInfo entry)
-    {
-        (QueueName source, Caller caller) = (entry.Removal.Queue, session.Caller);
-        return source.VirtualHost == VirtualHost && entry.State != TrashState.NotTaken
-            && (caller.Role == UserRole.Admin
-                || (IsOwn(entry) && !(source.IsOfExchange && caller.HasTopicPermissions) && caller.MayRead(source, 0, default)));
-    }
+    private bool IsVisible(TrashInfo entry) =>
+        entry.Removal.Queue.VirtualHost == VirtualHost && entry.State != TrashState.NotTaken && MaySee(entry);
 }

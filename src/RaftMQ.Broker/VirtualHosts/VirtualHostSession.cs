@@ -70,8 +70,7 @@ public sealed class VirtualHostSession(BrokerSession session)
 
     /// <summary>Deletes a virtual host, and waits until the cluster has removed all its contents.</summary>
     /// <param name="ifEmpty">Refuses to delete a virtual host that has a queue.</param>
-    /// <returns>The number of deleted queues.</returns>
-    public async Task<int> DeleteAsync(string name, bool ifEmpty, string? key = null)
+    public async Task<VirtualHostDeleted> DeleteAsync(string name, bool ifEmpty, string? key = null)
     {
         var delete = new DeleteVirtualHost(Utf8Text.Of(name)) { IfEmpty = ifEmpty };
         OperationResult result = await session.ExecuteAsync(delete, OfVirtualHost(name), key);
@@ -81,7 +80,7 @@ public sealed class VirtualHostSession(BrokerSession session)
         }
 
         session.LastIndex = result.Index;
-        return result.Reply.VirtualHostDeleted.Queues;
+        return result.Reply.VirtualHostDeleted;
     }
 
     /// <summary>

@@ -42,8 +42,14 @@ internal sealed partial class CommandClient
             null, cancellation);
 
     /// <summary>Starts to remove a member.</summary>
-    public Task RemoveMemberAsync(uint node, Deadline deadline, CancellationToken cancellation) =>
-        SendChangeAsync(new(HttpMethod.Delete, $"cluster/members/{node}"), deadline, null, cancellation);
+    public Task RemoveMemberAsync(uint node, Deadline deadline, CancellationToken cancellation, bool force = false) =>
+        SendChangeAsync(
+            new(HttpMethod.Delete, $"cluster/members/{node}{Query(Flag("force", force))}"), deadline, null, cancellation);
+
+    /// <param name="upTo">Of the previous response; null for the first request.</param>
+    public Task<ApiReply<CompactionResponse>> CompactAsync(long? upTo, CancellationToken cancellation) =>
+        SendAsync<CompactionResponse>(
+            new(HttpMethod.Post, $"cluster/compaction{(upTo is null ? "" : $"?upTo={upTo}")}"), cancellation);
 
     public Task MoveMemberAsync(uint node, MoveMemberRequest addresses, CancellationToken cancellation) => SendChangeAsync(
         new(HttpMethod.Patch, $"cluster/members/{node}", ApiJson.Utf8(addresses)),

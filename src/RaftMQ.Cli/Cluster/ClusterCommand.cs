@@ -12,7 +12,7 @@ internal static class ClusterCommand
         "cluster", "Show or change the members of a running cluster.",
         "raftmq cluster status\nraftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004")
     {
-        Status("cluster status"), Add(), Promote(), Remove(), Replace(), Move(), Transfer(), Limits(),
+        Status("cluster status"), Add(), Promote(), Remove(), Replace(), Move(), Transfer(), Limits(), CompactCommand.Build(),
     };
 
     /// <param name="words">The words that call the command, for its example.</param>
@@ -100,14 +100,15 @@ internal static class ClusterCommand
     {
         Option<int> wait = SharedOptions.Wait();
         Argument<uint> node = SharedOptions.Node("NODE", "The node to remove.");
+        var force = new Option<bool>("--force") { Description = "Remove the node even if the cluster may stop without it." };
         var command = new CommandWithExample(
-            "remove", "Remove a node. You can stop it afterwards.", "raftmq cluster remove 4") { node, wait };
+            "remove", "Remove a node. You can stop it afterwards.", "raftmq cluster remove 4") { node, force, wait };
         return command.RunsOnCluster(async call =>
         {
             uint leaves = call.Get(node);
             var deadline = new Deadline(call.Get(wait));
             string done = ClusterText.Removed(await call.Api.GetClusterAsync(deadline, call.Cancellation), leaves);
-            await call.Api.RemoveMemberAsync(leaves, deadline, call.Cancellation);
+            await call.Api.RemoveMemberAsync(leaves, deadline, call.Cancellation, call.Get(force));
             await new ClusterCall(call).UntilAsync(
                 report => ClusterText.Departure(report, leaves), deadline, call.Cancellation, done);
             await WarnOfCertificateAsync(call.Api.Nodes[0], leaves);
@@ -186,7 +187,9 @@ internal static class ClusterCommand
         var command = new CommandWithExample(
             "limits", "Show or change the limits of the cluster.",
             "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2MiB") { set };
+        Option<bool> yes = ChangePreview.Yes();
         command.Add(ChangePreview.Option());
+        command.Add(yes);
         return command.RunsOnCluster(async call =>
         {
             var changes = new ClusterLimitValues();
@@ -195,13 +198,16 @@ internal static class ClusterCommand
                 changes[limit] = value;
             }
 
-            if (changes.Count > 0 && ChangePreview.IsDryRun(call))
+            Task<ApiReply<ClusterLimitValues>> SendAsync() => call.Api.ClusterLimitsAsync(changes, call.Cancellation);
+
+            // Only a shorter time of the trash can erase something. Other limits must be changeable on an overloaded node, too.
+            bool hasPreview = changes.Count > 0 && (ChangePreview.IsDryRun(call) || changes.ContainsKey("trashMs"));
+            if (hasPreview && await ChangePreview.ShowOrConfirmAsync(call, yes, SendAsync))
             {
-                await ChangePreview.ShowAsync(call, () => call.Api.ClusterLimitsAsync(changes, call.Cancellation));
                 return;
             }
 
-            ApiReply<ClusterLimitValues> reply = await call.Api.ClusterLimitsAsync(changes, call.Cancellation);
+            ApiReply<ClusterLimitValues> reply = await SendAsync();
             await CommandConsole.Out.WriteLineAsync(call.IsJson ? reply.Json.GetRawText() : ClusterText.Limits(reply.Value));
         });
     }

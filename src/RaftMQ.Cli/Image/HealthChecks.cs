@@ -11,6 +11,8 @@ internal static class HealthChecks
 {
     public const string SocketVariable = "RAFTMQ_STATUS_SOCKET";
 
+    private const string MustNotStop = "this node should not stop now; `raftmq cluster status` says why";
+
     private const string FreeSpace = "see docs/troubleshooting.md#the-disk-or-the-memory-is-full";
 
     /// <summary>RabbitMQ's default for <c>await_startup</c>.</summary>
@@ -40,6 +42,8 @@ internal static class HealthChecks
         ["check_port_connectivity"] = new((status, _) => $"connected to all ports\n{Ports(status)}", Connects: true),
         ["check_port_listener"] = new((status, call) => Listener(status, call, HasPort), MaxArguments: 1),
         ["check_protocol_listener"] = new((status, call) => Listener(status, call, HasProtocol), MaxArguments: 1),
+        ["check_if_node_is_quorum_critical"] = new((_, _) => "this node may stop", IsAboutStop: true),
+        ["await_online_quorum_plus_one"] = new((_, _) => "this node may stop", Waits: true, IsAboutStop: true),
         ["cluster_status"] = new((status, _) => ClusterText.Table(status.Cluster)),
         ["server_version"] = new((status, _) => $"RaftMQ {status.Version}"),
     };
@@ -69,7 +73,7 @@ internal static class HealthChecks
         try
         {
             await RequireThisContainerAsync(call.Options.GetValueOrDefault("--node"), variable, limit.Token);
-            LocalStatus status = await AskUntilReadyAsync(path, check.Waits, limit.Token);
+            LocalStatus status = await AskUntilReadyAsync(path, check, limit.Token);
             foreach (LocalListener listener in check.Connects ? status.Listeners : [])
             {
                 await ConnectAsync(listener, call.Options.GetValueOrDefault("--address"), limit.Token);
@@ -82,25 +86,29 @@ internal static class HealthChecks
         }
         catch (OperationCanceledException)
         {
-            throw Failed($"the node was not ready within {timeout.TotalSeconds} s; read its log");
+            throw Failed(check.IsAboutStop ? $"after {timeout.TotalSeconds} s, {MustNotStop}"
+                : $"the node was not ready within {timeout.TotalSeconds} s; read its log");
         }
     }
 
-    private static async Task<LocalStatus> AskUntilReadyAsync(string path, bool waits, CancellationToken cancellation)
+    private static async Task<LocalStatus> AskUntilReadyAsync(string path, Check check, CancellationToken cancellation)
     {
         while (true)
         {
             LocalStatus? status = await StatusSocket.AskAsync(path, cancellation);
-            if (status is { WhyNotReady: null })
+            if (status is not null && (check.IsAboutStop ? status.MayStop : status.WhyNotReady is null))
             {
                 return status;
             }
 
-            if (!waits)
+            if (status is null && (!check.Waits || check.IsAboutStop))
             {
-                throw Failed(status is null
-                    ? $"no node runs in this container: nothing responds at {path}"
-                    : $"the node is not ready: {status.WhyNotReady}");
+                throw Failed($"no node runs in this container: nothing responds at {path}");
+            }
+
+            if (!check.Waits)
+            {
+                throw Failed(check.IsAboutStop ? MustNotStop : $"the node is not ready: {status!.WhyNotReady}");
             }
 
             await Task.Delay(WaitPause, TimeProvider.System, cancellation);
@@ -191,6 +199,8 @@ internal static class HealthChecks
     /// <param name="Evaluate">Gets the status of a ready node. Returns the output, or throws if the check fails.</param>
     /// <param name="Waits">Whether the check waits for a node that is not ready.</param>
     /// <param name="Connects">Whether the check connects to each port for clients.</param>
+    /// <param name="IsAboutStop">Whether the check needs a node that may stop, instead of one that is ready.</param>
     private sealed record Check(
-        Func<LocalStatus, ToolCall, string> Evaluate, int MaxArguments = 0, bool Waits = false, bool Connects = false);
+        Func<LocalStatus, ToolCall, string> Evaluate, int MaxArguments = 0, bool Waits = false, bool Connects = false,
+        bool IsAboutStop = false);
 }

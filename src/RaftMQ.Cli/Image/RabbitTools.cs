@@ -40,7 +40,7 @@ internal static class RabbitTools
         ("definitions import", "import_definitions import set_operator_policy"),
         ("cluster add", "join_cluster add_member grow"),
         ("cluster remove", "forget_cluster_node delete_member shrink"),
-        ("cluster status", "quorum_status check_if_node_is_quorum_critical await_online_quorum_plus_one"),
+        ("cluster status", "quorum_status"),
         ("cluster transfer", "drain rebalance"),
         ("recover", "force_boot"),
         ("top", "observer report memory_breakdown"),

@@ -151,6 +151,7 @@ internal sealed class InspectionText(TextWriter output)
     {
         FileUse.Spare => "spare segment; the next start creates it again",
         FileUse.Crashes => "the dates of the node's latest crashes",
+        FileUse.LastBackup => "its date is that of the node's last backup",
         FileUse.Reserve => "emergency disk space; the next start creates it again",
         FileUse.Temporary => "unfinished; the next start deletes it",
         FileUse.SetAside => "of a damaged folder that was set aside",

@@ -97,7 +97,9 @@ internal static class ExchangeCommand
         command.Add(ChangePreview.Option());
         return command.Runs(async call =>
         {
-            if (await ChangePreview.ShowAsync(call, () => call.Api.DeleteExchangeAsync(call.Get(exchange), call.Cancellation)))
+            Task<ApiReply<DeleteExchangeResponse>> DeleteAsync() =>
+                call.Api.DeleteExchangeAsync(call.Get(exchange), call.Cancellation);
+            if (await ChangePreview.ShowAsync(call, DeleteAsync))
             {
                 return;
             }
@@ -107,13 +109,14 @@ internal static class ExchangeCommand
                 int bindings =
                     (await call.Api.ListExchangeBindingsAsync(call.Get(exchange), call.Cancellation)).Value.Bindings.Count();
                 long messages = (await call.Api.GetExchangeAsync(call.Get(exchange), call.Cancellation)).Value.Messages;
-                call.Confirm(
-                    $"the exchange {call.Get(exchange)} and its {Plural.Of(bindings, "binding")} will be deleted"
-                    + (messages > 0 ? $", with {Plural.Of(messages, "delayed message")}" : ""));
+                string removal = $"the exchange {call.Get(exchange)} and its {Plural.Of(bindings, "binding")} will be deleted"
+                    + (messages > 0 ? $", with {Plural.Of(messages, "delayed message")}" : "");
+                await ChangePreview.ConfirmRemovalAsync(call, removal, DeleteAsync);
             }
 
-            ApiReply<DeleteExchangeResponse> reply = await call.Api.DeleteExchangeAsync(call.Get(exchange), call.Cancellation);
-            call.Print(reply, $"deleted, with {Plural.Of(reply.Value.Bindings, "binding")}");
+            ApiReply<DeleteExchangeResponse> reply = await DeleteAsync();
+            string undo = TrashCommand.UndoOf(reply.Value.Trash, call.HostOption);
+            call.Print(reply, $"deleted, with {Plural.Of(reply.Value.Bindings, "binding")}{undo}");
         });
     }
 }

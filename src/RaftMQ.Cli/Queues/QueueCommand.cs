@@ -273,7 +273,8 @@ internal static class QueueCommand
                 QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
                 long messages = counts.Stored
                     ?? (counts.Ready + counts.Unacked + counts.Delayed + counts.Blocked + counts.Parked);
-                call.Confirm($"the queue {call.Get(queue)} and its {Plural.Of(messages, "message")} will be deleted");
+                await ChangePreview.ConfirmRemovalAsync(
+                    call, $"the queue {call.Get(queue)} and its {Plural.Of(messages, "message")} will be deleted", DeleteAsync);
             }
 
             ApiReply<RemovalResponse> reply = await DeleteAsync();
@@ -307,7 +308,8 @@ internal static class QueueCommand
                 QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
                 long messages =
                     counts.Stored ?? (counts.Ready + counts.Delayed + counts.Blocked + (call.Get(parked) ? counts.Parked : 0));
-                call.Confirm($"{Plural.Of(messages, "message")} of the queue {call.Get(queue)} will be removed");
+                await ChangePreview.ConfirmRemovalAsync(
+                    call, $"{Plural.Of(messages, "message")} of the queue {call.Get(queue)} will be removed", PurgeAsync);
             }
 
             ApiReply<RemovalResponse> reply = await PurgeAsync();

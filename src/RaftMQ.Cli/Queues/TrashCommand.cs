@@ -6,7 +6,7 @@ internal static class TrashCommand
     public static Command Build()
     {
         var trash = new CommandWithExample(
-            "trash", "List and restore purged, deleted and undeliverable messages, and deleted queues.",
+            "trash", "List and restore removed messages, and deleted queues, exchanges and virtual hosts.",
             "raftmq trash\nraftmq trash restore 17")
         {
             Lists(new CommandWithExample("list", "List the entries of the trash, the newest first.", "raftmq trash list")),
@@ -18,15 +18,21 @@ internal static class TrashCommand
         return Lists(trash);
     }
 
-    public static Option<bool> Permanent() => new("--permanent") { Description = "Bypass the trash. This cannot be undone." };
+    public static Option<bool> Permanent() => new("--permanent")
+    {
+        Description = "Bypass the trash, and erase what it has of this queue. This cannot be undone.",
+    };
 
     /// <summary>Says what a purge or a deletion has done, and how to undo it.</summary>
     public static string WithUndo(ApiCall call, string done, RemovalResponse removal) => removal switch
     {
-        { Trash: { } id } => $"{done}; to undo: raftmq trash restore {id}{call.HostOption}",
         { TrashFull: true } => $"{done}; the trash had no room, so this cannot be undone",
-        _ => done,
+        _ => done + UndoOf(removal.Trash, call.HostOption),
     };
+
+    /// <summary>The end of the line after a removal; empty without an entry.</summary>
+    public static string UndoOf(uint? entry, string hostOption) =>
+        entry is null ? "" : $"; to undo: raftmq trash restore {entry}{hostOption}";
 
     private static Argument<string> Id() => new("ID") { Description = "The id of the entry: the first column of raftmq trash." };
 
@@ -76,7 +82,7 @@ internal static class TrashCommand
         var to = new Option<string>("--to") { Description = "Another queue that gets the messages.", HelpName = "QUEUE" };
         var renew = new Option<bool>("--renew") { Description = "Let the time to live of expired messages begin again." };
         var command = new CommandWithExample(
-            "restore", "Bring back the messages of an entry, and a deleted queue with its bindings.",
+            "restore", "Bring back the messages of an entry, and a deleted queue, exchange or virtual host.",
             "raftmq trash restore 17\nraftmq trash restore 17 --to inspection") { ids, to, renew };
         return command.Runs(async call =>
         {
@@ -85,13 +91,16 @@ internal static class TrashCommand
                 ApiReply<RestoreResponse> reply =
                     await call.Api.RestoreTrashAsync(id, call.Get(to), call.Get(renew), call.Cancellation);
                 RestoreResponse done = reply.Value;
-                string first = $"{Plural.Of(done.Messages, "message is", "messages are")} back in {done.Queue}"
-                    + (done.Created ? ", which was created again" : "")
-                    + (done.Bindings > 0 ? $", with {Plural.Of(done.Bindings, "binding")}" : "");
+                string first = TextOf(done) + (done.Bindings > 0 ? $", with {Plural.Of(done.Bindings, "binding")}" : "");
                 call.Print(reply, string.Join('\n', done.Notes.Prepend(first).Select(Table.Printable)));
             }
         });
     }
+
+    private static string TextOf(RestoreResponse done) => done is { Created: true, Messages: 0 }
+        ? $"{done.Queue} was created again"
+        : $"{Plural.Of(done.Messages, "message is", "messages are")} back in {done.Queue}"
+            + (done.Created ? ", which was created again" : "");
 
     private static Command Delete()
     {

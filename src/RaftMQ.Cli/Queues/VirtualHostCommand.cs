@@ -58,8 +58,9 @@ internal static class VirtualHostCommand
         command.Add(ChangePreview.Option());
         return command.RunsOnCluster(async call =>
         {
-            if (await ChangePreview.ShowAsync(
-                call, () => call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: false, call.Cancellation)))
+            Task<ApiReply<DeleteVirtualHostResponse>> DeleteAllAsync() =>
+                call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: false, call.Cancellation);
+            if (await ChangePreview.ShowAsync(call, DeleteAllAsync))
             {
                 return;
             }
@@ -68,11 +69,13 @@ internal static class VirtualHostCommand
                 await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: !call.Get(yes), call.Cancellation);
             if (reply.Is(Reason.VirtualHostNotEmpty))
             {
-                call.Confirm($"the virtual host {call.Get(host)} will be deleted with all its queues and messages");
-                reply = await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: false, call.Cancellation);
+                await ChangePreview.ConfirmRemovalAsync(
+                    call, $"the virtual host {call.Get(host)} will be deleted with all its queues and messages", DeleteAllAsync);
+                reply = await DeleteAllAsync();
             }
 
-            call.Print(reply, $"deleted, with {Plural.Of(reply.Value.Queues, "queue")}");
+            string undo = TrashCommand.UndoOf(reply.Value.Trash, hostOption: "");
+            call.Print(reply, $"deleted, with {Plural.Of(reply.Value.Queues, "queue")}{undo}");
         });
     }
 }

@@ -33,6 +33,10 @@ internal static partial class ServeCommand
             Description = "The folder with the certificate of this node. All ports then use TLS. Same as the key \"tls.folder\".",
             HelpName = "DIR",
         };
+        var check = new Option<bool>("--check")
+        {
+            Description = "Only check that the node would start with these settings. The node may be running meanwhile.",
+        };
         Option<LogFormat> logFormat = SharedOptions.LogFormat();
         Option<LogLevel?> logLevel = SharedOptions.LogLevel();
         Option<bool> allowInsecure = SharedOptions.AllowInsecure();
@@ -43,31 +47,56 @@ internal static partial class ServeCommand
             "serve", "Run one node, alone or in a cluster.",
             "raftmq serve\nraftmq serve --config node1.json\nraftmq serve --config node4.json --join http://127.0.0.1:8081")
         {
-            Options = { config, join, tlsFolder, logFormat, logLevel, allowInsecure, supervised, reference },
+            Options = { config, join, tlsFolder, check, logFormat, logLevel, allowInsecure, supervised, reference },
             Variables = CommonSettings,
         };
-        command.SetAction((arguments, _) => RunAsync(
-            arguments.GetValue(config),
-            arguments.GetValue(join),
-            arguments.GetValue(tlsFolder),
-            arguments.GetValue(logFormat),
-            arguments.GetValue(logLevel),
-            arguments.GetValue(allowInsecure),
-            arguments.GetValue(supervised),
-            arguments.GetValue(reference) ? UseDevPages : null));
+        command.SetAction((arguments, cancellation) =>
+        {
+            string? file = arguments.GetValue(config);
+            var start = new NodeStart(
+                () => ServeConfigurationLoader.Load(
+                    file, EnvironmentOverrides.OfProcess(), arguments.GetValue(join), arguments.GetValue(tlsFolder)),
+                arguments.GetValue(allowInsecure), arguments.GetValue(supervised));
+            return arguments.GetValue(check) ? CheckAsync(start, cancellation) : RunAsync(
+                start, isWatched: file is null || CanBeReadAgain(file), arguments.GetValue(logFormat),
+                arguments.GetValue(logLevel), arguments.GetValue(supervised), arguments.GetValue(reference) ? UseDevPages : null);
+        });
         return command;
     }
 
+    /// <summary>A pipe can be read only once.</summary>
+    private static bool CanBeReadAgain(string path) =>
+        File.Exists(path) && (File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path)) is FileInfo
+        { Exists: true, Length: > 0 };
+
+    private static async Task<int> CheckAsync(NodeStart start, CancellationToken cancellation)
+    {
+        try
+        {
+            foreach (string warning in await start.CheckAsync(running: null, cancellation))
+            {
+                await CommandConsole.Error.WriteLineAsync($"warning: {warning}");
+            }
+        }
+        catch (Exception refused) when (
+            refused is StorageRefusedException or StorageDamagedException or UnauthorizedAccessException or IOException)
+        {
+            throw new CommandFailedException(ExitCode.DataRefused, refused.Message);
+        }
+
+        await CommandConsole.Out.WriteLineAsync($"raftmq {ProgramVersion.Number} would start with these settings");
+        return ExitCode.Ok.Value;
+    }
+
     private static async Task<int> RunAsync(
-        string? config, string? join, string? tlsFolder, LogFormat logFormat, LogLevel? logLevel, bool allowInsecure,
-        bool supervised, Action<IApplicationBuilder>? usePages)
+        NodeStart start, bool isWatched, LogFormat logFormat, LogLevel? logLevel, bool supervised,
+        Action<IApplicationBuilder>? usePages)
     {
         using ILoggerFactory logs = Logs.Create(logFormat);
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
         var stop = StopSignal.OfProcess(supervised, logger);
-        LoadedConfiguration Load() => ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join, tlsFolder);
-        LoadedConfiguration loaded = Load();
-        using var watch = new ConfigurationWatch(config, loaded.Configuration, () => Load().Configuration, TimeProvider.System);
+        LoadedConfiguration loaded = start.Load();
+        using ConfigurationWatch? watch = isWatched ? new(start.CheckRunningAsync, TimeProvider.System) : null;
         Logs.Level = logLevel ?? loaded.Configuration.LogLevel ?? Logs.Level;
         string[] auditWarnings = Logs.Level == LogLevel.None ? ["SECURITY: the log level is none, so there is no audit log"] : [];
         foreach (string warning in loaded.Warnings.Concat(auditWarnings))
@@ -75,16 +104,7 @@ internal static partial class ServeCommand
             LogWarning(logger, warning);
         }
 
-        ServeConfiguration configuration = loaded.Configuration;
-        int? openFiles = OpenFileLimit.OfProcess();
-        int ofMetrics = configuration.Listeners.ContainsKey(ListenerKind.Metrics) ? OpenFileLimit.OfMetricsPort : 0;
-        configuration = configuration with
-        {
-            AllowInsecure = configuration.AllowInsecure == true || allowInsecure,
-            Access = configuration.Access with { DemandsCredentials = !supervised },
-            Http = OpenFileLimit.LimitConnections(configuration.Http, openFiles, logger, configuration.ShareOfSockets, ofMetrics),
-            MaxClientSockets = OpenFileLimit.RoomOf(openFiles - ofMetrics - OpenFileLimit.OfLargeDataFolder(openFiles)),
-        };
+        ServeConfiguration configuration = start.Complete(loaded.Configuration, logger);
         JoiningNode? joining = configuration.Join is { } member ? new(member, logger, stop) : null;
         NodeCertificates? certificates = null;
         try
@@ -103,8 +123,9 @@ internal static partial class ServeCommand
             NodePlan plan = (await PlanAsync(configuration)).SecuredBy(certificates) with
             {
                 UsePages = usePages,
-                FindStartFault = () => watch.Fault,
+                Watch = watch,
             };
+            start.InForce = plan;
             await (joining?.RunAsync(plan, logs) ?? NodeProcess.RunAsync(plan, logs, stop));
         }
     }

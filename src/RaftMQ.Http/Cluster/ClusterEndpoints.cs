@@ -19,6 +19,7 @@ internal static class ClusterEndpoints
         changes.MapPost("/v1/cluster/members/{node}/promote", PromoteMemberAsync).Requires(Requirement.Admin).Essential();
         changes.MapPatch("/v1/cluster/members/{node}", MoveMemberAsync).Requires(Requirement.Admin).Essential();
         changes.MapDelete("/v1/cluster/members/{node}", RemoveMemberAsync).Requires(Requirement.Admin);
+        changes.MapPost("/v1/cluster/compaction", CompactAsync).Requires(Requirement.Admin);
     }
 
     /// <summary>Show the members and the leader, as this node knows them.</summary>
@@ -68,9 +69,21 @@ internal static class ClusterEndpoints
 
     /// <summary>Remove a member.</summary>
     /// <param name="node">The id of the node.</param>
+    /// <param name="force">Remove the member even if the others may not be able to go on without it.</param>
     /// <response code="200">The change has begun.</response>
-    internal static Task<Ok<EmptyResponse>> RemoveMemberAsync(BrokerSession session, string node) =>
-        ResponseOfAsync(session.Cluster.RemoveMemberAsync(IdOf(node)));
+    internal static Task<Ok<EmptyResponse>> RemoveMemberAsync(
+        BrokerSession session, MonitorSession monitor, string node, bool force = false)
+    {
+        uint id = IdOf(node);
+        return ResponseOfAsync(
+            session.Cluster.RemoveMemberAsync(id, () => force ? Task.CompletedTask : monitor.RequireRemovableAsync(id)));
+    }
+
+    /// <summary>Remove the bytes of erased and consumed messages from all disks. Repeat it until it is complete.</summary>
+    /// <param name="upTo">Continue: the value of "upTo" in the previous response.</param>
+    internal static async Task<Ok<CompactionResponse>> CompactAsync(
+        BrokerSession session, [Range(1, 1L << 52)] long? upTo = null) =>
+        TypedResults.Ok(await session.Cluster.CompactAsync((ulong?)upTo));
 
     private static async Task<Ok<EmptyResponse>> ResponseOfAsync(Task change)
     {

@@ -89,7 +89,7 @@ internal static class ExchangeEndpoints
         Utf8Text name = RoutePaths.ExistingName(exchange);
         long bindings =
             await session.Exchanges.DeleteAsync(session.VirtualHost.Id, name, ifUnused, key.Text, deletesMessages: true);
-        return TypedResults.Ok(new DeleteExchangeResponse(bindings));
+        return TypedResults.Ok(new DeleteExchangeResponse(bindings) { Trash = await session.Trash.EntryOfExchangeAsync(name) });
     }
 
     /// <summary>Translates a request to the arguments of AMQP, so that both protocols make the same exchange.</summary>

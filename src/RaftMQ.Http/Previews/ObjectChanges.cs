@@ -1,3 +1,4 @@
+using RaftMQ.Broker.Trash;
 using RaftMQ.Queues.Previews;
 using Values = System.Collections.Generic.IEnumerable<(string Name, string? Value)>;
 
@@ -24,8 +25,22 @@ internal sealed record ObjectChange(ChangeAction Action, string Kind, string Nam
 
     public long Dropped { get; init; }
 
-    /// <inheritdoc cref="QueueEffect.IsPermanent"/>
-    public bool IsPermanent { get; init; }
+    /// <inheritdoc cref="QueueEffect.Permanent"/>
+    public long Permanent { get; init; }
+
+    /// <summary>Whether the object is deleted, is meant to last, and cannot be restored from the trash.</summary>
+    public bool IsLost { get; init; }
+
+    public bool IsFinal => IsLost || Permanent > 0;
+
+    /// <inheritdoc cref="QueueEffect.RefusesPublishes"/>
+    public bool RefusesPublishes { get; init; }
+
+    /// <inheritdoc cref="QueueEffect.OverdueWaitMs"/>
+    public long? OverdueWaitMs { get; init; }
+
+    public bool IsHarmful =>
+        Dropped + Expiring > 0 || ReplacesPassword || NarrowsRights || IsLost || RefusesPublishes || OverdueWaitMs is not null;
 
     public long DeadLettered { get; init; }
 
@@ -115,9 +130,8 @@ internal sealed class ObjectChanges(Effects effects, BrokerSession session)
         .. effects.Exchanges.Where(each => each is { Before: not null, After: not null }
                 || !each.Subject.Name.Bytes.Span.StartsWith("amq."u8))
             .Where(each => session.Caller.MaySee(QueueName.OfExchange(each.Subject.VirtualHost, each.Subject.Name)))
-            .Select(each => In(
-                each.Subject.VirtualHost,
-                Of(each, "exchange", $"{each.Subject.Name}", exchange => [("policy", exchange.Policy?.ToString())]))),
+            .Select(OfExchange),
+        .. effects.ErasedTrash.Select(OfTrash),
         .. effects.Bindings.Select(OfBinding),
         .. effects.Offsets.Select(each => In(
             each.Subject.Stream.VirtualHost,
@@ -126,6 +140,35 @@ internal sealed class ObjectChanges(Effects effects, BrokerSession session)
                 Qualifier = $"of stream '{each.Subject.Stream}'",
             })),
     ];
+
+    private ObjectChange? OfExchange(Difference<ExchangeInfo> difference)
+    {
+        ExchangeInfo exchange = difference.Subject;
+        ObjectChange change = Of(difference, "exchange", $"{exchange.Name}", each => [("policy", each.Policy?.ToString())]);
+        return In(exchange.VirtualHost, change with
+        {
+            IsLost = difference.After is null && !exchange.Settings.AutoDelete
+                && !IsRestorable(QueueName.OfExchange(exchange.VirtualHost, exchange.Name)),
+        });
+    }
+
+    /// <summary>An entry that the client may not see still counts, because the client is about to erase it.</summary>
+    private ObjectChange? OfTrash(TrashInfo entry)
+    {
+        bool isVisible = session.Trash.MaySee(entry);
+        var change = new ObjectChange(ChangeAction.Delete, "trash entry", isVisible ? $"{entry.Id}" : "", () => [])
+        {
+            Qualifier = isVisible ? $"({TrashSession.TextOf(entry.Removal)})" : "that this user may not see",
+            Messages = entry.Messages,
+            Dropped = entry.Messages,
+            Permanent = entry.Messages,
+            IsLost = true,
+        };
+        return In(entry.Removal.Queue.VirtualHost, change) ?? change;
+    }
+
+    private bool IsRestorable(QueueName name) =>
+        effects.RestorableObjects.Contains(name) || effects.RestorableHosts.Contains(name.VirtualHost);
 
     /// <summary>A binding that the client may not see still counts, because the client is about to delete it.</summary>
     private ObjectChange? OfBinding(Difference<BindingInfo> difference)
@@ -147,7 +190,17 @@ internal sealed class ObjectChanges(Effects effects, BrokerSession session)
     {
         var host = new Difference<Values>(ValuesIn(effects.VirtualHosts.Before), ValuesIn(effects.VirtualHosts.After));
         bool isSame = host.Before is null ? host.After is null : host.After?.SequenceEqual(host.Before) == true;
-        return isSame || !_visibleHosts.TryGetValue(id, out string? name) ? null : Of(host, "vhost", name, values => values);
+        bool becomesFull = host.Before is not null && effects.FullHosts.Contains(id);
+        if ((isSame && !becomesFull) || !_visibleHosts.TryGetValue(id, out string? name))
+        {
+            return null;
+        }
+
+        return Of(host, "vhost", name, values => values) with
+        {
+            IsLost = host.After is null && !effects.RestorableHosts.Contains(id),
+            RefusesPublishes = becomesFull,
+        };
 
         Values? ValuesIn(VirtualHostList hosts) => hosts.Find(id) is not { IsDeleted: false } found ? null :
         [
@@ -166,7 +219,10 @@ internal sealed class ObjectChanges(Effects effects, BrokerSession session)
             {
                 Messages = effect.Messages,
                 Dropped = effect.Dropped,
-                IsPermanent = effect.IsPermanent,
+                Permanent = effect.Permanent,
+                IsLost = effect is { After: null, Before.Layers.Declaration.Durable: true } && !IsRestorable(name),
+                RefusesPublishes = effect.RefusesPublishes,
+                OverdueWaitMs = effect.OverdueWaitMs,
                 DeadLettered = effect.DeadLettered,
                 Expiring = effect.Expiring,
             });

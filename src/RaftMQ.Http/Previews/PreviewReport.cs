@@ -10,7 +10,7 @@ internal static class PreviewReport
         ObjectChange[] all = preview.Effects is not { } effects ? [] :
         [
             .. new ObjectChanges(effects, session).All()
-                .OrderByDescending(each => each.Dropped + each.Expiring > 0 || each.ReplacesPassword || each.NarrowsRights)
+                .OrderByDescending(each => each.IsHarmful)
 
                 // Thousands of queues must not push a user out of the list.
                 .ThenByDescending(each => each.ReplacesPassword || each.NarrowsRights)
@@ -22,6 +22,10 @@ internal static class PreviewReport
             [.. all.Take(PreviewResponse.MaxChanges).Select(ResponseOf)], Math.Max(0, all.Length - PreviewResponse.MaxChanges))
         {
             Expiring = all.Sum(each => each.Expiring) is > 0 and var expiring ? expiring : null,
+            Permanent = all.Sum(each => each.Permanent) is > 0 and var permanent ? permanent : null,
+            Final = all.Any(each => each.IsFinal) ? true : null,
+            Refusing = all.Count(each => each.RefusesPublishes) is > 0 and var refusing ? refusing : null,
+            Overdue = all.Count(each => each.OverdueWaitMs is not null) is > 0 and var overdue ? overdue : null,
         };
         return response with { Summary = SummaryOf(response, all, preview.Stop) };
     }
@@ -33,11 +37,16 @@ internal static class PreviewReport
             + Plural.List(same.CountBy(each => each.Kind).Select(kind => CountOf(kind.Value, kind.Key)), "and"));
         string?[] harms =
         [
-            totals.Dropped == 0 ? null : $"drops {Plural.Of(totals.Dropped, "message")} at once",
+            totals.Dropped == 0 ? null
+                : $"drops {Plural.Of(totals.Dropped, "message")}"
+                    + (totals.Permanent is { } permanent ? Permanently(permanent, totals.Dropped) : " at once"),
+            totals.Overdue is { } overdue ? $"lets new messages expire in {Plural.Of(overdue, "queue")}" : null,
+            totals.Refusing is not null ? "stops publishers" : null,
             totals.Expiring is { } expiring ? $"drops {Plural.Of(expiring, "message")} when unused queues expire" : null,
             totals.DeadLettered == 0 ? null : $"dead-letters {Plural.Of(totals.DeadLettered, "message")}",
             totals.PasswordsReplaced == 0 ? null : $"replaces {Plural.Of(totals.PasswordsReplaced, "password")}",
             totals.RightsNarrowed == 0 ? null : $"may narrow the rights of {Plural.Of(totals.RightsNarrowed, "user")}",
+            totals.Final == true ? "and cannot be undone" : null,
         ];
         string known = string.Join(", ", actions.Concat(harms.OfType<string>()));
         return (stop, known) switch
@@ -45,12 +54,20 @@ internal static class PreviewReport
             (null, "") => "this changes nothing",
             (null, _) => $"this {known}",
             ({ } limit, "") => $"the effect is not known, because {TextOf(limit)}",
-            ({ } limit, _) => $"this {known}, and may do more: the preview is incomplete, because {TextOf(limit)}",
+            ({ } limit, _) =>
+                $"this {known}; it may do more, and may be final: the preview is incomplete, because {TextOf(limit)}",
         };
 
         static string CountOf(int count, string kind) => kind == ObjectChanges.Cluster ? "the limits of the cluster"
             : Plural.Of(count, kind, kind.EndsWith('y') ? $"{kind[..^1]}ies" : null);
     }
+
+    private static string Permanently(long permanent, long dropped) => permanent switch
+    {
+        0 => "",
+        _ when permanent == dropped => " permanently",
+        _ => $" ({permanent:N0} of them permanently)",
+    };
 
 #pragma warning disable CS8524 // Only named values come here. Without a default, a missing value is a compiler error.
     private static string TextOf(PreviewStop stop) => stop switch
@@ -69,7 +86,10 @@ internal static class PreviewReport
         string?[] details =
         [
             change.Dropped == 0 ? null : $"drops {change.Dropped:N0} of {Plural.Of(Total(change.Dropped), "message")}"
-                + (change.IsPermanent ? " permanently" : ""),
+                + Permanently(change.Permanent, change.Dropped),
+            change is { IsLost: true, Permanent: 0 } ? "cannot be undone" : null,
+            change.RefusesPublishes ? "is full, so publishers are refused or blocked" : null,
+            change.OverdueWaitMs is { } waitMs ? $"messages wait {waitMs:N0} ms here, so new ones will probably expire" : null,
             change.Expiring == 0 ? null : $"expires with {Plural.Of(change.Expiring, "message")} unless it is used",
             change.DeadLettered == 0 ? null
                 : $"dead-letters {change.DeadLettered:N0} of {Plural.Of(Total(change.DeadLettered), "message")}",

@@ -59,7 +59,7 @@ internal static class TrashEndpoints
             hasMore ? $",\"next\":\"{messages[^1].Handle}\"" : "");
     }
 
-    /// <summary>Bring back the messages of an entry, and a deleted queue. Send it again to continue after an error.</summary>
+    /// <summary>Bring back the messages of an entry, and what was deleted. Send it again to continue after an error.</summary>
     /// <param name="to">Another queue that gets the messages. It must exist.</param>
     /// <param name="renew">Let the time to live of expired messages begin again. Otherwise they refuse the request.</param>
     internal static async Task<Ok<RestoreResponse>> RestoreTrashEntryAsync(
@@ -83,7 +83,8 @@ internal static class TrashEndpoints
             calendar.DateOf(removal.AtMs), calendar.DateOf(entry.EndsMs), entry.State == TrashState.Kept, entry.Messages,
             entry.Bytes, entry.Lost)
         {
-            Queue = removal.Queue.IsOfExchange ? null : $"{removal.Queue}",
+            Queue = removal.Queue.IsOfExchange || removal.DeletedHost is not null ? null : $"{removal.Queue}",
+            Vhost = removal.DeletedHost is null ? null : $"{removal.Queue}",
             Exchange = removal.Queue.IsOfExchange ? $"{removal.Queue}" : null,
             User = TextOf(removal.User),
             Address = TextOf(removal.Address),

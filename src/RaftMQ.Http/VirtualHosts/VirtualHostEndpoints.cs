@@ -37,8 +37,12 @@ internal static class VirtualHostEndpoints
     /// <summary>Delete a virtual host with all its contents, and close its connections.</summary>
     /// <param name="ifEmpty">Delete the virtual host only if it has no queues.</param>
     internal static async Task<Ok<DeleteVirtualHostResponse>> DeleteVirtualHostAsync(
-        BrokerSession session, string vhost, IdempotencyKey key, bool ifEmpty = false) =>
-        TypedResults.Ok(new DeleteVirtualHostResponse(await session.VirtualHosts.DeleteAsync(Valid(vhost), ifEmpty, key.Text)));
+        BrokerSession session, string vhost, IdempotencyKey key, bool ifEmpty = false)
+    {
+        VirtualHostDeleted deleted = await session.VirtualHosts.DeleteAsync(Valid(vhost), ifEmpty, key.Text);
+        uint? entry = await session.Trash.EntryOfVirtualHostAsync(deleted.Id);
+        return TypedResults.Ok(new DeleteVirtualHostResponse(deleted.Queues) { Trash = entry });
+    }
 
     private static string Valid(string name) => QueueName.Of(name).IsValid ? name : throw FieldRule.Refused(
         RoutePaths.VirtualHost, Reason.BadValue, "the name of the virtual host is not allowed",

@@ -47,6 +47,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
 
     private void AddResources()
     {
+        Series(MetricTable.LastBackup, () => monitor.FindLastBackup() is { } last ? [new(last.ToUnixTimeSeconds())] : []);
         Gauge(MetricTable.DiskUsage, () => Status.Gauges.FolderBytes);
         Gauge(MetricTable.DiskFree, () => Status.Gauges.FreeBytes);
         Gauge(MetricTable.MemoryUsage, () => Status.Gauges.MemoryBytes);

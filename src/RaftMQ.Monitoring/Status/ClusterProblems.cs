@@ -133,7 +133,7 @@ public static class ClusterProblems
             .. from member in report.Members
                where member.NewestClusterVersion is not { } own || own < newest
                select $"node {member.Node}, " + (member.NewestClusterVersion is { } supported
-                   ? $"whose program supports {supported}"
+                   ? $"whose program or maxClusterVersion allows {supported}"
                    : $"which has no link with node {report.Node}"),
         ];
         return report.ClusterVersion is null || newest <= report.ClusterVersion ? null

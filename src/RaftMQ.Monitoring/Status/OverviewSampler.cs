@@ -1,3 +1,5 @@
+using RaftMQ.Broker.Trash;
+
 namespace RaftMQ.Monitoring.Status;
 
 /// <summary>
@@ -124,7 +126,7 @@ internal sealed class OverviewSampler(
 internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, bool isHanging)
 {
     private readonly OverviewProblem? _refusal = NodeProblems.WhyRefusing(cluster.Own.Cluster, status, isHanging);
-    private readonly OverviewProblem[] _ofMembers = [.. ClusterProblems.Of(cluster)];
+    private readonly OverviewProblem[] _ofMembers = [.. ClusterProblems.Of(cluster), .. ProblemsOfTrash(queues)];
 
     public long TimeMs => timeMs;
 
@@ -189,6 +191,20 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
             each.Use.Node, ResourceRow.Of(each.Use.Resource).Name, each.Problem.Vhost!, each.Use.Used, each.Use.Limit,
             each.Problem.Text)),
     ];
+
+    private static IEnumerable<OverviewProblem> ProblemsOfTrash(QueueSurvey? queues) =>
+        from entry in queues?.EvictedTrash ?? []
+        let host = queues!.Hosts.GetValueOrDefault(entry.Removal.Queue.VirtualHost)?.Host.Name.ToString()
+        where host is not null
+        let option = host == "/" ? "" : $" --vhost {ShellWord.Of(host)}"
+        select new OverviewProblem(
+            OverviewProblem.Warning, "trash-evicted",
+            $"the {TrashSession.TextOf(entry.Removal)} can no longer be undone: the trash had no more room for it"
+                + (entry.Lost == 0 ? "" : $" and its {Plural.Of(entry.Lost, "message")}"),
+            $"only a backup can help; to dismiss this warning: raftmq trash delete {entry.Id}{option}", Vhost: host)
+        {
+            Title = "Erased early from the trash",
+        };
 
     private static OverviewProblem Seen(OverviewProblem problem, long firstSeenMs) =>
         problem with { SinceMs = firstSeenMs, MayBeOlder = true };

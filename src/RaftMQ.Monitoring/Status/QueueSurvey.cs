@@ -17,6 +17,9 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
 
     public MqttCounts Mqtt { get; private set; }
 
+    /// <summary>The newest entries of <see cref="QueueEngine.EvictedTrash"/>.</summary>
+    public TrashInfo[] EvictedTrash { get; private set; } = [];
+
     /// <summary>The notices and warnings that are not muted, also those that the overview does not name.</summary>
     public IEnumerable<(FindingKind, QueueName)> AllFindings =>
         Hosts.Values.SelectMany(host => host.Findings).SelectMany(each => each.Value.Subjects, (each, name) => (each.Key, name));
@@ -40,6 +43,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
             {
                 Observation moment = observe(engine);
                 survey = WithoutQueues(moment);
+                survey.EvictedTrash = [.. engine.EvictedTrash().Take(WorstFindings.MaxKept)];
                 return survey.AddEach(moment, withTexts);
             },
             use: _ => { });

@@ -18,6 +18,8 @@ internal sealed class Reserve
     /// <summary>The broken links between voters that are healthy otherwise, each in the direction that fails.</summary>
     private readonly BrokenLink[] _brokenLinks;
 
+    private readonly ClientReserve _clients;
+
     public Reserve(ClusterSurvey survey)
     {
         _survey = survey;
@@ -25,6 +27,8 @@ internal sealed class Reserve
         _voters = [.. _electorates.SelectMany(voters => voters).Distinct().Order()];
         uint[] healthy = [.. _voters.Where(voter => FaultOf(voter) is null)];
         _brokenLinks = [.. healthy.SelectMany(from => healthy.Select(to => FindFault(from, to))).OfType<BrokenLink>()];
+        _clients = new ClientReserve(
+            healthy.ToDictionary(voter => voter, voter => survey.Facts[voter]), _electorates.Max(MajorityOf));
         Answers = [.. _voters.Select(AnswerFor)];
     }
 
@@ -53,6 +57,13 @@ internal sealed class Reserve
         };
     }
 
+    /// <summary>Why the voters that would be left are no healthy majority of themselves; null if they are.</summary>
+    public (string Text, string Advice)? WhyNotRemove(uint node)
+    {
+        uint[] voters = _electorates[1].Contains(node) ? [.. _electorates[1].Where(voter => voter != node)] : [];
+        return voters.Length > 0 && WhyNoMajority(voters, node) is { } cause ? (cause.Text, cause.Advice) : null;
+    }
+
     /// <summary>The causes of a lost reserve that are no problem of a single member.</summary>
     public IEnumerable<OverviewProblem> Problems()
     {
@@ -69,6 +80,12 @@ internal sealed class Reserve
             {
                 Title = "Would not start again",
             };
+        }
+
+        IEnumerable<OverviewProblem> harms = _voters.Select(_clients.HarmOfLosing).OfType<OverviewProblem>();
+        foreach (OverviewProblem harm in harms.DistinctBy(each => each.Code))
+        {
+            yield return harm with { Advice = harm.Advice + caution };
         }
 
         if (_voters.Length == 2 && !_survey.Report.Joint)
@@ -100,9 +117,11 @@ internal sealed class Reserve
     {
         Cause? outage = _electorates.Select(voters => WhyNoMajority(voters, voter)).FirstOrDefault(cause => cause is not null);
         Cause? absence = WhyNoReturn(voter);
-        Cause[] causes = [.. new[] { outage, absence }.OfType<Cause>()];
+        Cause? harm = _clients.HarmOfLosing(voter) is { } problem ? new Cause(problem.Text, problem.Advice) : null;
+        Cause[] causes = [.. new[] { outage, absence, harm }.OfType<Cause>()];
         return new NodeLoss(voter, ClusterGoesOn: outage is null, WouldComeBack: absence is null)
         {
+            HarmsClients = harm is not null,
             Reason = causes is [] ? null : string.Join("; ", causes.Select(cause => cause.Text)),
             Advice = causes is [] ? null : string.Join("; ", causes.Select(cause => cause.Advice).Distinct()),
         };

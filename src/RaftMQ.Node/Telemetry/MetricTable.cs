@@ -98,6 +98,9 @@ public static class MetricTable
         "raftmq.snapshots", "{snapshot}", "Snapshots that this node has written, installed from the leader, or failed to store",
         "outcome");
 
+    public static readonly Metric LastBackup = Gauge(
+        "raftmq.last_backup.timestamp", "s", "When this node has last written a complete backup. Missing if it never has");
+
     // Resources
     public static readonly Metric DiskUsage = Gauge("raftmq.disk.usage", "By", "Size of the data folder");
 

@@ -115,4 +115,6 @@ internal sealed class ThreadLoads(TimeProvider clock)
     public ThreadLoad Log { get; } = new("log", clock);
 
     public ThreadLoad Disk { get; } = new("disk", clock);
+
+    public SyncTimes Syncs { get; } = new(clock);
 }

@@ -126,6 +126,9 @@ internal static class Footprint
     /// <summary>The bytes for the binding of a deleted queue in the trash, not counting its texts and arguments.</summary>
     public const int TrashedBinding = 256;
 
+    /// <summary>One of the <see cref="TrashedDefinitions"/>, without its bytes: an array's header and a node of a tree.</summary>
+    public const int TrashedDefinition = 96;
+
     /// <summary>The bytes for a virtual host with its predefined exchanges.</summary>
     public const int VirtualHost = 8_192;
 }

@@ -16,7 +16,9 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
     /// </summary>
     public bool IgnoresDelivered { get; init; }
 
-    /// <summary>Whether the queue does not go to the trash. Needs <see cref="ClusterFeatures.HasTrash"/>.</summary>
+    /// <summary>
+    /// Whether the queue bypasses the trash, and its entries are erased. Needs <see cref="ClusterFeatures.HasTrash"/>.
+    /// </summary>
     public bool IsPermanent { get; init; }
 
     public OperationKind Kind => OperationKind.DeleteQueue;

@@ -3,7 +3,8 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>
 /// Moves messages from an entry of the trash to a queue that exists. One request moves a limited number of messages, and a
 /// repeated request only continues. The empty entry stays until an <see cref="EraseTrash"/>, so that its bindings survive an
-/// interrupted restore. Needs <see cref="ClusterFeatures.HasTrash"/>.
+/// interrupted restore. For a <see cref="Removal.DeletedHost"/>, the request moves no message: the virtual host that now has its
+/// name gets its entries. Needs <see cref="ClusterFeatures.HasTrash"/>.
 /// </summary>
 /// <remarks>The sender has to check that its user is an administrator, or is the <see cref="Removal.User"/>.</remarks>
 /// <param name="Source">The <see cref="Removal.Queue"/> of the entry.</param>

@@ -1,17 +1,18 @@
 namespace RaftMQ.Queues.Previews;
 
-/// <summary>The definitions and the message counters of an engine before a change.</summary>
+/// <summary>The definitions, the message counters and the trash of an engine before a change.</summary>
 internal sealed class Baseline(QueueEngine engine)
 {
     private static readonly Departure[] Drops =
         [.. Enum.GetValues<Departure>().Except([Departure.Accepted, Departure.DeadLettered, Departure.Moved])];
 
-    private readonly Dictionary<Queue, (QueueInfo Info, long DeadLetters, StoredOffsets Offsets)> _queues =
-        QueuesOf(engine).ToDictionary(queue => queue, queue => (queue.ToInfo(), queue.Counts.DeadLetters, queue.Offsets));
+    private readonly Dictionary<Queue, QueueBefore> _queues = QueuesOf(engine).ToDictionary(
+        queue => queue, queue => new QueueBefore(queue.ToInfo(), queue.Counts.DeadLetters, queue.Offsets, Refuses(queue)));
 
-    private readonly Dictionary<Queue, long> _offered =
-        QueuesOf(engine).ToDictionary(queue => queue, queue => queue.Activity.OfferedToTrash);
+    private readonly Dictionary<uint, (TrashInfo Info, long Messages)> _trash = KeptIn(engine)
+        .ToDictionary(entry => entry.Id, entry => (engine.FindTrash(entry.Id)!, entry.Queue!.Messages.Count));
 
+    private readonly HashSet<uint> _fullHosts = [.. FullHostsOf(engine.State)];
     private readonly ExchangeInfo[] _exchanges = [.. ExchangesOf(engine)];
     private readonly BindingInfo[] _bindings = [.. engine.Bindings()];
     private readonly Policy[] _policies = [.. engine.Policies()];
@@ -22,13 +23,27 @@ internal sealed class Baseline(QueueEngine engine)
     public Effects CompareWith(QueueEngine after)
     {
         HashSet<Queue> existing = [.. QueuesOf(after)];
+        TrashEntry[] kept = [.. KeptIn(after)];
+        Removal[] added = [.. kept.Where(entry => !_trash.ContainsKey(entry.Id)).Select(entry => entry.Removal)];
+        ILookup<uint, long> trashed = kept.ToLookup(
+            entry => entry.Removal.QueueId, entry => entry.Queue!.Messages.Count - _trash.GetValueOrDefault(entry.Id).Messages);
         return new Effects
         {
-            Queues = [.. _queues.Keys.Union(existing).Select(each => EffectOn(each, existing.Contains(each))).Where(HasEffect)],
+            Queues =
+            [
+                .. _queues.Keys.Union(existing)
+                    .Select(each => EffectOn(each, existing.Contains(each), trashed[each.Id].Sum(), after.LastTimeMs))
+                    .Where(HasEffect),
+            ],
             Exchanges = Difference.Between(_exchanges, ExchangesOf(after), each => (each.VirtualHost, each.Name)),
             Bindings = Difference.Between(_bindings, after.Bindings(), each => each.Id),
             Policies = Difference.Between(_policies, after.Policies(), each => (each.VirtualHost, each.Name, each.IsOperator)),
             Offsets = [.. existing.SelectMany(OffsetsOf)],
+            ErasedTrash = [.. ErasedIn(after)],
+            RestorableObjects = added.Where(each => each is { IsOfWholeQueue: true, DeletedHost: null })
+                .Select(each => each.Queue).ToHashSet(),
+            RestorableHosts = added.Select(each => each.DeletedHost).OfType<uint>().ToHashSet(),
+            FullHosts = [.. FullHostsOf(after.State).Except(_fullHosts)],
             VirtualHosts = (_hosts, after.VirtualHosts()),
             Accounts = (_accounts, after.Accounts),
             Limits = (_limits, after.Limits),
@@ -38,18 +53,54 @@ internal sealed class Baseline(QueueEngine engine)
     private static IEnumerable<Queue> QueuesOf(QueueEngine engine) =>
         engine.State.Queues.InOrder.Where(queue => queue.Traits.IsListed || queue.IsDelayQueue);
 
+    private static IEnumerable<TrashEntry> KeptIn(QueueEngine engine) =>
+        engine.State.Trash.InOrder.Where(entry => entry.Queue is not null);
+
     /// <summary>Without the counts, which are no part of a definition.</summary>
     private static IEnumerable<ExchangeInfo> ExchangesOf(QueueEngine engine) =>
         engine.Exchanges().Select(exchange => exchange with { Bindings = 0, Messages = 0 });
+
+    private static bool Refuses(Queue queue) => queue.RefusingLimit(bodyLength: 1, planned: default) != QueueSetting.None;
+
+    /// <summary>The virtual hosts in which even the smallest message finds no space.</summary>
+    private static IEnumerable<uint> FullHostsOf(EngineState state) =>
+        from host in state.VirtualHosts.States
+        where !host.Info.IsDeleted && new Space(state).Check(host, copies: 1, bytes: 1, Footprint.Message).IsRefused
+        select host.Id;
 
     private static bool HasEffect(QueueEffect effect) =>
         effect is not { Dropped: 0, DeadLettered: 0, Before: { } before, After: { } after }
         || before.Settings != after.Settings || !before.Layers.Overrides.Equals(after.Layers.Overrides)
         || before.Policy != after.Policy || before.OperatorPolicy != after.OperatorPolicy;
 
-    private QueueEffect EffectOn(Queue queue, bool exists)
+    private static long ExpiryOf(QueueSettings settings) =>
+        settings.ExpiresUnusedMs > 0 ? settings.ExpiresUnusedMs : long.MaxValue;
+
+    private static long? OverdueWaitOf(Queue queue, QueueSettings before, long nowMs)
     {
-        (QueueInfo? before, long waited, _) = _queues.GetValueOrDefault(queue);
+        bool isShorter = queue.Settings.TimeToLiveMs < (before.TimeToLiveMs ?? long.MaxValue);
+        if (!isShorter || !queue.Messages.TryGetHead(out StoredMessage head))
+        {
+            return null;
+        }
+
+        long waitMs = nowMs - head.Message.PublishedMs;
+        return waitMs > queue.Settings.TimeToLiveMs ? waitMs : null;
+    }
+
+    /// <summary>The entry of a deleted virtual host stands for those of its queues, as long as it is erased with them.</summary>
+    private IEnumerable<TrashInfo> ErasedIn(QueueEngine after)
+    {
+        TrashInfo[] erased =
+            [.. _trash.Values.Select(each => each.Info).Where(each => after.State.Trash.Find(each.Id)?.Queue is null)];
+        HashSet<uint> erasedHosts = [.. erased.Select(each => each.Removal.DeletedHost).OfType<uint>()];
+        return erased.Where(each => !erasedHosts.Contains(each.Removal.Queue.VirtualHost));
+    }
+
+    /// <param name="trashed">The messages of the queue that the trash has gained.</param>
+    private QueueEffect EffectOn(Queue queue, bool exists, long trashed, long nowMs)
+    {
+        (QueueInfo? before, long waited, _, bool hasRefused) = _queues.GetValueOrDefault(queue);
         (QueueCounters was, QueueCounters now) = (before?.Counters ?? default, queue.Counters);
         long dropped = Drops.Sum(why => now[why] - was[why]);
         long sent = now[Departure.DeadLettered] - was[Departure.DeadLettered];
@@ -58,16 +109,19 @@ internal sealed class Baseline(QueueEngine engine)
         QueueEffect effect = exists
             ? new QueueEffect(before, queue.ToInfo(), dropped, Math.Max(0, sent + queue.Counts.DeadLetters - waited))
             : new QueueEffect(before, null, dropped + now.Published - now.Departed, sent);
-        long offered = queue.Activity.OfferedToTrash - _offered.GetValueOrDefault(queue);
-        bool expiresSooner = exists && before is not null && queue.UnusedAtMs != long.MaxValue
-            && ExpiryOf(queue.Settings) < ExpiryOf(before.Settings);
+        effect = effect with { Permanent = effect.Dropped - trashed };
+        if (!exists || before is null)
+        {
+            return effect;
+        }
+
+        bool expiresSooner = queue.UnusedAtMs != long.MaxValue && ExpiryOf(queue.Settings) < ExpiryOf(before.Settings);
         return effect with
         {
-            IsPermanent = effect.Dropped > offered,
             Expiring = expiresSooner ? now.Published - now.Departed : 0,
+            RefusesPublishes = !hasRefused && Refuses(queue),
+            OverdueWaitMs = OverdueWaitOf(queue, before.Settings, nowMs),
         };
-
-        static long ExpiryOf(QueueSettings settings) => settings.ExpiresUnusedMs > 0 ? settings.ExpiresUnusedMs : long.MaxValue;
     }
 
     private List<Difference<ReaderOffset>> OffsetsOf(Queue queue)
@@ -79,4 +133,6 @@ internal sealed class Baseline(QueueEngine engine)
         IEnumerable<ReaderOffset> Of(StoredOffsets offsets) =>
             offsets.ByName.Select(each => new ReaderOffset(queue.Name, each.Key, each.Value));
     }
+
+    private readonly record struct QueueBefore(QueueInfo? Info, long DeadLetters, StoredOffsets? Offsets, bool Refuses);
 }

@@ -15,6 +15,18 @@ public sealed record Effects
     /// <summary>Only of the streams that exist in both states.</summary>
     public required IReadOnlyList<Difference<ReaderOffset>> Offsets { get; init; }
 
+    /// <summary>The entries that the trash had before the change, and loses by it.</summary>
+    public required IReadOnlyList<TrashInfo> ErasedTrash { get; init; }
+
+    /// <summary>The queues and exchanges whose deletion the trash can undo.</summary>
+    public required IReadOnlySet<QueueName> RestorableObjects { get; init; }
+
+    /// <summary>The ids of the virtual hosts whose deletion the trash can undo.</summary>
+    public required IReadOnlySet<uint> RestorableHosts { get; init; }
+
+    /// <summary>The ids of the virtual hosts that had space for a publish, and have none after the change.</summary>
+    public required IReadOnlyList<uint> FullHosts { get; init; }
+
     public required (VirtualHostList Before, VirtualHostList After) VirtualHosts { get; init; }
 
     public required (Accounts Before, Accounts After) Accounts { get; init; }
@@ -58,10 +70,17 @@ public static class Difference
 public sealed record QueueEffect(QueueInfo? Before, QueueInfo? After, long Dropped, long DeadLettered)
     : Difference<QueueInfo>(Before, After)
 {
+    /// <summary>How many of the dropped messages are not in the trash afterwards.</summary>
+    public long Permanent { get; init; }
+
+    /// <summary>Whether the queue has taken publishes, and refuses them after the change.</summary>
+    public bool RefusesPublishes { get; init; }
+
     /// <summary>
-    /// Whether some dropped messages are lost permanently: they do not go to the trash, even if the trash has room.
+    /// If the queue gets a new or shorter time to live, and its oldest ready message has waited longer than that: the wait of
+    /// that message. The messages in the queue keep their time to live, but the next ones will probably expire.
     /// </summary>
-    public bool IsPermanent { get; init; }
+    public long? OverdueWaitMs { get; init; }
 
     /// <summary>
     /// If the change gives an unused queue a new or shorter expiry: the number of messages that will be deleted with the queue.

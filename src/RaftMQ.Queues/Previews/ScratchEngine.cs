@@ -101,11 +101,6 @@ public sealed class ScratchEngine
         chunks.Dispose();
         _run = ApplyEntry(BatchWriter.Alone(new OpenRun(NoNode, _engine.LastRunOf(NoNode)?.Id ?? 0, Nonce: 0))).RunOpened.Id;
         ResumeDeadLetters();
-        if (_engine.Features.HasTrash)
-        {
-            // No effect depends on the trash, and its copies of dropped messages would cost memory.
-            ApplyEntry(BatchWriter.Alone(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxTrashBytes, 0))));
-        }
     }
 
     private RequestResult ApplyEntry(byte[] payload)

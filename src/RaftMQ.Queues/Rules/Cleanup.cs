@@ -5,7 +5,8 @@ namespace RaftMQ.Queues.Rules;
 /// behind. Each call does a bounded amount of work.
 /// </summary>
 internal sealed class Cleanup(
-    EngineState state, RequestScope scope, QueueRemoval removal, WaitingLists waiting, Trashing trashing)
+    EngineState state, RequestScope scope, QueueRemoval removal, WaitingLists waiting, Trashing trashing,
+    DefinitionTrashing definitions)
 {
     /// <summary>Continues the cleanup, within the budget of one <see cref="Operations.AdvanceTime"/>.</summary>
     public void Continue()
@@ -53,6 +54,7 @@ internal sealed class Cleanup(
         {
             if (state.Topology.FirstBindingOf(host) is { } binding)
             {
+                definitions.OnCleanup(binding);
                 state.Topology.Unlink(binding);
             }
             else if (state.Queues.FirstOf(host) is { } queue)
@@ -62,15 +64,18 @@ internal sealed class Cleanup(
             }
             else if (state.Topology.FirstExchangeOf(host) is { } exchange)
             {
+                definitions.OnCleanup(exchange);
                 state.Topology.Remove(exchange);
             }
             else if (state.Policies.FirstOf(host.Id) is { } policy)
             {
                 scope.Work += Work.Definition;
+                definitions.OnCleanup(policy);
                 state.Policies.Replace(policy, null);
             }
             else
             {
+                definitions.OnCleanupEnded(host.Id);
                 state.VirtualHosts.Remove(host);
                 state.Events.OnDeleted(host);
                 return work - 1;

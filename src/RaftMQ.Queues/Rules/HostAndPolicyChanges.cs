@@ -1,7 +1,8 @@
 namespace RaftMQ.Queues.Rules;
 
 internal sealed class HostAndPolicyChanges(
-    EngineState state, RequestScope scope, AccountChanges accounts, Cleanup cleanup, Trashing trashing)
+    EngineState state, RequestScope scope, AccountChanges accounts, Cleanup cleanup, Trashing trashing,
+    DefinitionTrashing definitions)
 {
     public RequestResult Execute(in RecordImport record)
     {
@@ -63,9 +64,13 @@ internal sealed class HostAndPolicyChanges(
         }
 
         var result = new RequestResult { VirtualHostDeleted = new(host!.Id, (int)host.Used(Resource.Queues)) };
+        if (!host.Info.IsDeleted)
+        {
+            definitions.OnDeleting(host.Info);
+        }
+
         state.VirtualHosts.Set(host.Info with { IsDeleted = true });
         accounts.RemovePermissionsIn(host.Id);
-        trashing.EraseAll(host.Id);
         cleanup.Remove(host, state.Limits.WorkPerRequest);
         return result;
     }

@@ -38,6 +38,7 @@ internal sealed class Packing(EngineState state, RequestScope scope)
 
         while (state.Trash.FirstToPack is { } entry && scope.Work < maxWork)
         {
+            entry.RequireLoaded();
             Pack(entry.Queue!);
             state.Trash.MarkChanged(entry);
         }

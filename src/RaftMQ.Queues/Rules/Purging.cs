@@ -29,6 +29,11 @@ internal sealed class Purging(
         ulong below = purge.Below == 0 ? queue.NextSequence : purge.Below;
         ulong from = 0;
         bool isSameQueue = purge.QueueId == 0 || purge.QueueId == queue.Id;
+        if (isSameQueue && purge is { IsPermanent: true, Below: 0 })
+        {
+            trashing.EraseEarlier(queue.Name);
+        }
+
         TrashEntry? entry = !isSameQueue || purge.IsPermanent ? null
             : trashing.FindPurge(queue, below, opens: TryGetNext(queue, below, treatment, ref from, out _));
         RequestResult result = Treat(purge.Queue, purge.QueueId, below, 0, treatment, entry);

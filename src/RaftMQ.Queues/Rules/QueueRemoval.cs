@@ -9,7 +9,8 @@ internal sealed class QueueRemoval(
     EngineState state, RequestScope scope, PrefetchSharing sharing, Wills wills, Trashing trashing, RoutineDrops routineDrops)
 {
     /// <param name="isPermanent">Whether the queue does not go to the trash, although it is of a kind that does.</param>
-    public void Remove(Queue queue, EventCause cause = EventCause.None, bool isPermanent = false)
+    /// <returns>The entry of the trash that gets the queue; null for none.</returns>
+    public TrashEntry? Remove(Queue queue, EventCause cause = EventCause.None, bool isPermanent = false)
     {
         scope.Work += Work.Definition + (queue.Consumers.Count * Work.Consumer);
         foreach (ulong id in queue.Consumers.Ids())
@@ -26,6 +27,11 @@ internal sealed class QueueRemoval(
         }
 
         routineDrops.CloseEntriesOf(queue);
+        if (isPermanent)
+        {
+            trashing.EraseEarlier(queue.Name);
+        }
+
         TrashEntry? entry = trashing.OpenDeletion(
             queue, cause == EventCause.Unused ? TrashCause.QueueExpired : TrashCause.QueueDeleted, isPermanent);
         entry ??= isPermanent ? null : routineDrops.OpenEnd(queue, cause);
@@ -54,5 +60,7 @@ internal sealed class QueueRemoval(
         {
             wills.OnSessionRemoved(queue);
         }
+
+        return entry;
     }
 }

@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Rules;
 /// they arrive at the end, in the order of their publishes.
 /// </summary>
 internal sealed class Restoring(
-    EngineState state, RequestScope scope, Arrivals arrivals, Grouping grouping, LastValues lastValues)
+    EngineState state, RequestScope scope, Arrivals arrivals, Grouping grouping, LastValues lastValues, Trashing trashing)
 {
     public RequestResult Execute(in RestoreTrash restore)
     {
@@ -14,6 +14,12 @@ internal sealed class Restoring(
             return new RequestResult { Refusal = Refusal.NoSuchTrash };
         }
 
+        if (entry.Removal.DeletedHost is { } deletedHost)
+        {
+            return GiveEntriesToSuccessor(entry, deletedHost, restore);
+        }
+
+        entry.RequireLoaded();
         Queue? target = restore.TargetName == restore.Source && restore.Source == MqttQueues.RetainedOf(trashed.Host.Id)
             ? lastValues.RetainedOrNew(state.VirtualHosts.Find(trashed.Host.Id)!)
             : state.Queues.Find(restore.TargetName);
@@ -40,6 +46,22 @@ internal sealed class Restoring(
         Finish(move, count);
         state.Events.Trash = 0;
         return new RequestResult { Restored = new(count, IsComplete: trashed.Messages.Count == 0) };
+    }
+
+    private RequestResult GiveEntriesToSuccessor(TrashEntry entry, uint deletedHost, in RestoreTrash restore)
+    {
+        if (!restore.Target.IsEmpty)
+        {
+            return new RequestResult { Refusal = Refusal.InvalidTarget };
+        }
+
+        if (state.VirtualHosts.Find(new Utf8Text(entry.Removal.Queue.Utf8)) is not { Info.IsDeleted: false } successor)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
+        }
+
+        trashing.MoveEntries(deletedHost, successor.Id);
+        return new RequestResult { Restored = new(0, IsComplete: true) };
     }
 
     private static Refusal CheckTarget(Removal removal, Queue trashed, Queue? target) => target switch

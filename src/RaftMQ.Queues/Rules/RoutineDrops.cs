@@ -36,7 +36,7 @@ internal sealed class RoutineDrops(EngineState state, RequestScope scope, Trashi
     public TrashEntry? OpenEnd(Queue queue, EventCause cause)
     {
         bool endsWithSessions = queue.Role == QueueRole.SharedSubscription
-            || (queue.Role == QueueRole.Session && cause == EventCause.Unused);
+            || (queue.Role == QueueRole.Session && (cause == EventCause.Unused || queue.Host.Info.IsDeleted));
         bool hasDeadLetters = !queue.IsDelayQueue && queue.Messages.DeadLetters + queue.Messages.Retried > 0;
         return hasDeadLetters || (endsWithSessions && queue.Messages.Count > 0)
             ? TryOpen(queue, TrashCause.QueueEnded, below: 0) : null;
@@ -82,12 +82,12 @@ internal sealed class RoutineDrops(EngineState state, RequestScope scope, Trashi
 
     private TrashEntry? TryOpen(Queue queue, TrashCause cause, ulong below)
     {
-        if (!state.Features.TrashesDrops || state.Limits.TrashMs == 0 || queue.Host.Info.IsDeleted)
+        if (!state.Features.TrashesDrops || !trashing.Takes(queue.Host))
         {
             return null;
         }
 
-        bool hasRoom = trashing.MayFit(diskBytes: 0);
+        bool hasRoom = TrashRoom.MayFit(state, diskBytes: 0);
         scope.Results.TrashRoom.Add(hasRoom);
         var removal = new Removal(cause, queue.Name, queue.Id, state.NowMs) { Below = below };
         return hasRoom ? trashing.OpenRoutine(removal, queue) : null;

@@ -77,15 +77,13 @@ internal sealed class Space(EngineState state)
     /// <param name="queues">The target queues, all in one virtual host. If the list is empty, no space is needed.</param>
     /// <param name="bytes">The length of the message, which is stored only once.</param>
     /// <param name="memoryBytes">The memory that the message adds to the state.</param>
-    public RequestResult Check(List<Queue> queues, long bytes, long memoryBytes)
-    {
-        if (queues.Count == 0 || IsGranted)
-        {
-            return default;
-        }
+    public RequestResult Check(List<Queue> queues, long bytes, long memoryBytes) =>
+        queues.Count == 0 || IsGranted ? default : Check(queues[0].Host, queues.Count, bytes, memoryBytes);
 
-        VirtualHostState host = queues[0].Host;
-        long messages = _plannedInAll.Messages + queues.Count;
+    /// <summary>Checks the shared limits for a new message that goes to so many queues.</summary>
+    public RequestResult Check(VirtualHostState host, int copies, long bytes, long memoryBytes)
+    {
+        long messages = _plannedInAll.Messages + copies;
         if (state.Check(host, Resource.Messages, messages, usesHeadroom: UsesHeadroom) is { IsRefused: true } tooMany)
         {
             return tooMany;

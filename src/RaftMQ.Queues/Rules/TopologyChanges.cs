@@ -1,6 +1,7 @@
 namespace RaftMQ.Queues.Rules;
 
-internal sealed class TopologyChanges(EngineState state, RequestScope scope, QueueRemoval removal, Arrivals arrivals)
+internal sealed class TopologyChanges(
+    EngineState state, RequestScope scope, QueueRemoval removal, Arrivals arrivals, DefinitionTrashing definitions)
 {
     private Topology Topology => state.Topology;
 
@@ -63,14 +64,16 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         }
 
         int bindings = exchange?.Bindings.Count(binding => !binding.IsDead) ?? 0;
+        IOperation[] removed = exchange is null ? [] : definitions.DefinitionsOf(exchange);
         if (exchange is not null)
         {
             Topology.Remove(exchange);
         }
 
-        if (waiting is not null)
+        TrashEntry? ofMessages = waiting is null ? null : removal.Remove(waiting);
+        if (exchange is not null)
         {
-            removal.Remove(waiting);
+            definitions.OnDeleted(exchange, removed, ofMessages);
         }
 
         return new RequestResult { ExchangeDeleted = new(bindings) };

@@ -1,22 +1,15 @@
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Puts removed messages into the trash, and keeps the trash within spare memory and disk space
-/// (src/RaftMQ.Queues/README.md#trash). A rule that removes messages opens an entry, passes each message to <see cref="Take"/>,
-/// and closes the entry.
+/// Puts removed messages into the trash, and removes them from it (src/RaftMQ.Queues/README.md#trash). A rule that removes
+/// messages opens an entry, passes each message to <see cref="Take"/>, and closes the entry.
 /// <code>
-/// kept --no room--> evicted --+--> gone: after its time, by EraseTrash, or with its virtual host
+/// kept --no room--> evicted --+--> gone: after its time, or erased
 ///   +-------------------------+
 /// </code>
 /// </summary>
 internal sealed class Trashing(EngineState state, RequestScope scope)
 {
-    /// <summary>
-    /// The maximum number of entries in the cluster that still have their queue. It is small enough for one request to erase them
-    /// all.
-    /// </summary>
-    public const int MaxKeptEntries = 10_000;
-
     /// <summary>
     /// The maximum number of notices: entries that only record a removal, and keep no messages. The virtual hosts that have trash
     /// entries share this number equally. Notices count towards no other limit.
@@ -24,12 +17,6 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
     private const int MaxNotices = 2_048;
 
     private const int MinNoticesOfHost = 16;
-
-    /// <summary>
-    /// If only the number of entries is too high, this many oldest entries are compared, and the one with the fewest messages is
-    /// evicted.
-    /// </summary>
-    private const int MaxCompared = 64;
 
     /// <summary>The search for an entry to evict costs one unit of work for each group of this many virtual hosts.</summary>
     private const int HostsPerUnit = 16;
@@ -49,14 +36,14 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
 
     /// <summary>The log time at which <see cref="Tidy"/> has something to do; 0 for now.</summary>
     public static long NextDueMs(EngineState state) => state.Trash.Oldest is not { } oldest ? long.MaxValue
-        : ScarceResource(state) is null ? EndOf(oldest, state.Limits) : 0;
+        : TrashRoom.ShortageOf(state) is null ? EndOf(oldest, state.Limits) : 0;
 
     /// <summary>Finds or opens the entry of a purge. Null if the messages do not go to the trash.</summary>
     /// <param name="below">See <see cref="PurgeQueue.Below"/>. All requests of one purge have the same value.</param>
     /// <param name="opens">Whether the request has messages to remove.</param>
     public TrashEntry? FindPurge(Queue queue, ulong below, bool opens) => Trash.FindOpen(queue.Id, below)
         ?? (!opens || !GoesToTrash(queue) ? null
-            : Open(RemovalOf(queue, TrashCause.Purged) with { Below = below }, queue, DiskBytesOf(queue)));
+            : Open(RemovalOf(queue, TrashCause.Purged) with { Below = below }, queue, queue.Messages.DiskBytes));
 
     /// <summary>Opens the entry for one message that an operator deletes. The entry needs no closing.</summary>
     public TrashEntry? OpenSingle(Queue queue, in Message message) => !GoesToTrash(queue) ? null
@@ -78,13 +65,61 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
             return null;
         }
 
+        if (queue.Host.Info.IsDeleted)
+        {
+            // The entry of the virtual host has the declaration, so thousands of empty queues need no entries.
+            cause = TrashCause.VirtualHostDeleted;
+            if (isDeclared)
+            {
+                var declare = new DeclareQueue(queue.Name, queue.Layers.Declaration) { Overrides = queue.Layers.Overrides };
+                AddDefinition(Trash.OfDeletedHost(queue.Host.Id), declare);
+            }
+
+            if (queue is { Messages.Count: 0, IsStream: false })
+            {
+                return null;
+            }
+        }
+
         scope.Work += queue.Bindings.Count * Work.Message;
         var bindings = new TrashedBindings(
             [.. queue.Bindings.Where(each => !each.IsDead).OrderBy(each => each.Id).Select(each => each.ToInfo())]);
-        TrashEntry entry = Open(RemovalOf(queue, cause), queue, DiskBytesOf(queue), bindings: bindings);
+        TrashEntry entry = Open(RemovalOf(queue, cause), queue, queue.Messages.DiskBytes, bindings: bindings);
         entry.Queue?.Offsets = queue.Offsets;
         return entry;
     }
+
+    /// <summary>Opens an entry that has definitions instead of messages. Null if the trash is off.</summary>
+    /// <param name="below">See <see cref="Removal.Below"/>.</param>
+    public TrashEntry? OpenForDefinitions(TrashCause cause, QueueName name, ulong below = 0)
+    {
+        if (!state.Features.TrashesDefinitions || !Takes(state.VirtualHosts.FindOrDeleted(name.VirtualHost)))
+        {
+            return null;
+        }
+
+        // Each kept entry has a queue. This one stays empty.
+        var empty = new Queue(state.Memory, state.VirtualHosts.Default, id: 0, name, owner: 0, Exchange.DelayQueueLayers);
+        return Open(RemovalOf(empty, cause) with { Below = below }, empty, diskBytes: 0);
+    }
+
+    /// <param name="entry">Nothing happens unless it is kept.</param>
+    public void AddDefinition(TrashEntry? entry, IOperation definition)
+    {
+        if (entry is { Queue: not null })
+        {
+            byte[] request = Request.Encode(definition);
+            scope.Work += Work.Copy + (request.Length / Work.BytesPerStep);
+            Trash.AddDefinition(entry, request);
+        }
+    }
+
+    /// <summary>Whether the trash takes anything of a virtual host. For a deleted one, it must keep the definitions.</summary>
+    public bool Takes(VirtualHostState host) => state.Features.HasTrash && state.Limits.TrashMs > 0
+        && (!host.Info.IsDeleted || Trash.OfDeletedHost(host.Id) is not null);
+
+    public bool GoesToTrash(Queue queue) => Takes(queue.Host) && !MqttQueues.HasWills(queue.Name)
+        && queue is { Traits.UsesTrash: true, Owner: 0, Settings.AutoDelete: false, Layers.Declaration.Durable: true };
 
     /// <summary>
     /// Changes the overrides or the policies of a queue. If the queue now exceeds a limit, this method opens a trash entry. The
@@ -101,7 +136,7 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         {
             Close(Trash.FindOpen(queue.Id));
             Removal removal = RemovalOf(queue, policy.IsEmpty ? TrashCause.SettingsChanged : TrashCause.PolicyChanged);
-            Open(removal with { Policy = policy }, queue, diskBytes: 0);
+            Open(removal with { Policy = policy }, queue, diskBytes: 0, isTaken: GoesToTrash(queue));
         }
     }
 
@@ -119,18 +154,14 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
     {
         scope.Work += Work.Definition;
         var entry = new TrashEntry(Trash.NextId++, removal) { IsOpen = true, State = TrashState.Kept };
-        entry.Queue = QueueLike(source, source.OwningUser);
+        entry.Queue = QueueLike(source, source.OwningUser, source.Name);
         Trash.Add(entry);
         return entry;
     }
 
-    /// <summary>False if an entry of this size would not fit even into an empty trash.</summary>
-    public bool MayFit(long diskBytes) => diskBytes < state.Limits.MaxTrashBytes && SpareMemoryBytes(state) > 0;
-
     /// <summary>Copies a message into an entry. Call this while the queue still has its origin and its group.</summary>
     public void Take(TrashEntry entry, Queue source, in StoredMessage stored)
     {
-        source.Activity.OfferedToTrash += entry.State == TrashState.NotTaken ? 0 : 1;
         Origin? origin = source.Messages.OriginOf(stored.Position, stored.Message);
         if (entry.Removal.Cause == TrashCause.Undeliverable && origin is { RetryTarget: not 0 })
         {
@@ -160,12 +191,9 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
     /// <param name="entry">Null if the queue does not go to the trash.</param>
     public void TakeAll(TrashEntry? entry, Queue source)
     {
-        source.Activity.OfferedToTrash += entry is { State: not TrashState.NotTaken } ? source.Messages.Count : 0;
         if (entry?.Queue is { } queue)
         {
-            (queue.Messages, source.Messages) = (source.Messages, queue.Messages);
-            queue.Messages.MoveTo(queue.Host);
-            source.Messages.MoveTo(source.Host);
+            SwapMessages(queue, source);
         }
         else if (entry is not null)
         {
@@ -233,17 +261,52 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
 
     public Erased EraseAll(uint virtualHost)
     {
-        uint[] ids = Trash.Of(virtualHost) is { } host ? [.. host.Kept, .. host.Notices] : [];
-        return new Erased(ids.Length, ids.Sum(id => Remove(Trash.Find(id)!, EventCause.None)));
+        TrashEntry[] entries = EntriesOf(virtualHost);
+        return new Erased(entries.Length, entries.Sum(entry => Remove(entry, EventCause.None)));
+    }
+
+    /// <summary>Erases what the trash has of the queues with this name, because a purge or a deletion is permanent.</summary>
+    public void EraseEarlier(QueueName name)
+    {
+        TrashEntry[] entries = state.Features.ErasesEarlierEntries ? EntriesOf(name.VirtualHost) : [];
+        scope.Work += entries.Length * Work.Comparison;
+        foreach (TrashEntry entry in entries.Where(each => each.Removal.Queue == name && each.Removal.DeletedHost is null))
+        {
+            Remove(entry, EventCause.None);
+        }
+    }
+
+    /// <summary>Gives the entries of a deleted virtual host to its successor, in whose queues they can be restored.</summary>
+    public void MoveEntries(uint deletedHost, uint successor)
+    {
+        foreach (TrashEntry entry in EntriesOf(deletedHost))
+        {
+            scope.Work += Work.Definition + (entry.Bindings.All.Count * Work.Message);
+            QueueName name = entry.Removal.Queue with { VirtualHost = successor };
+            TrashEntry moved = (entry.Record with { Removal = entry.Removal with { Queue = name } }).Restore();
+            if (entry.Queue is { } former)
+            {
+                moved.Queue = QueueLike(former, former.OwningUser, name);
+                moved.Queue.Offsets = former.Offsets;
+                moved.Bindings =
+                    new TrashedBindings([.. entry.Bindings.All.Select(each => each with { VirtualHost = successor })]);
+                moved.Definitions = entry.Definitions;
+                moved.IsUnloaded = entry.IsUnloaded;
+                SwapMessages(moved.Queue, former);
+            }
+
+            Trash.Remove(entry);
+            Trash.Add(moved);
+        }
     }
 
     /// <summary>Evicts entries until the trash is within its limits, and then removes the expired entries.</summary>
     public void Tidy()
     {
         int work = state.Limits.WorkPerAdvance / 2;
-        for (; work > 0 && ScarceResource(state) is { } measure; work -= 1 + (Trash.HostCount / HostsPerUnit))
+        for (; work > 0 && TrashRoom.ShortageOf(state) is { } shortage; work -= 1 + (Trash.HostCount / HostsPerUnit))
         {
-            Evict(NextToEvict(measure));
+            Evict(TrashRoom.NextToEvict(state, scope, shortage));
         }
 
         work = state.Limits.WorkPerAdvance / 2;
@@ -251,6 +314,13 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         {
             Remove(oldest, EventCause.Expired);
         }
+    }
+
+    private static void SwapMessages(Queue one, Queue other)
+    {
+        (one.Messages, other.Messages) = (other.Messages, one.Messages);
+        one.Messages.MoveTo(one.Host);
+        other.Messages.MoveTo(other.Host);
     }
 
     private static void Store(QueueMessages messages, in StoredMessage stored, Origin? origin, GroupMember? member)
@@ -277,27 +347,6 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         }
     }
 
-    /// <summary>
-    /// Selects the resource of which the trash uses too much: memory, disk space or entries. Null if the trash is within its
-    /// limits.
-    /// </summary>
-    private static Func<TrashUse, long>? ScarceResource(EngineState state) => state.Trash.Use switch
-    {
-        { Entries: 0 } => null,
-        var use when use.MemoryBytes > SpareMemoryBytes(state) => static each => each.MemoryBytes,
-        var use when use.DiskBytes > state.Limits.MaxTrashBytes => static each => each.DiskBytes,
-        var use when use.Entries > MaxKeptEntries || state.Limits.TrashMs == 0 => static each => each.Entries,
-        _ => null,
-    };
-
-    /// <summary>The last quarter of the memory stays free, so that publishers never wait for an eviction.</summary>
-    private static long SpareMemoryBytes(EngineState state) =>
-        (Math.Min(state.Limits.MaxMemoryBytes, state.Limits.MemoryCeilingBytes) / 4 * 3) - state.MemoryBytes;
-
-    /// <summary>What the messages of a queue add to <see cref="TrashUse.DiskBytes"/> at least.</summary>
-    private static long DiskBytesOf(Queue queue) => queue.Messages.Bytes
-        + (2 * (((queue.Messages.Count - queue.Messages.Packed) * SnapshotSize.Message) + queue.Messages.PackedSnapshotBytes));
-
     private static (long?, long?, long?, long?, QueueOverflow, bool) LimitsOf(QueueSettings settings) => (
         settings.MaxMessages, settings.MaxBytes, settings.MaxParked, settings.IsStream ? settings.TimeToLiveMs : null,
         settings.Overflow, settings.LimitsApplyToParked);
@@ -306,9 +355,8 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         || (queue.Traits.HasRetention && queue.Messages.TryGetHead(out StoredMessage head)
             && state.NowMs > head.Message.DeadlineMs(queue.StoredTimeToLiveMs));
 
-    private bool GoesToTrash(Queue queue) => state.Features.HasTrash && state.Limits.TrashMs > 0 && !queue.Host.Info.IsDeleted
-        && queue is { Traits.UsesTrash: true, Owner: 0, Settings.AutoDelete: false, Layers.Declaration.Durable: true }
-        && !MqttQueues.HasWills(queue.Name);
+    private TrashEntry[] EntriesOf(uint virtualHost) =>
+        Trash.Of(virtualHost) is { } host ? [.. host.Kept.Concat(host.Notices).Select(id => Trash.Find(id)!)] : [];
 
     private Removal RemovalOf(Queue queue, TrashCause cause) => new(cause, queue.Name, queue.Id, state.NowMs)
     {
@@ -318,31 +366,32 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
 
     /// <param name="diskBytes">The expected size of the messages. An entry that can never fit is marked as evicted at once, so
     /// that it does not push out older entries first.</param>
-    private TrashEntry Open(Removal removal, Queue source, long diskBytes, bool isOpen = true, TrashedBindings? bindings = null)
+    private TrashEntry Open(
+        Removal removal, Queue source, long diskBytes, bool isOpen = true, TrashedBindings? bindings = null, bool isTaken = true)
     {
         scope.Work += Work.Definition;
         var entry = new TrashEntry(Trash.NextId++, removal) { IsOpen = isOpen, State = TrashState.NotTaken };
-        if (GoesToTrash(source) && !MayFit(diskBytes))
+        if (isTaken && !TrashRoom.MayFit(state, diskBytes))
         {
             entry.State = TrashState.Evicted;
             scope.Results.EvictedTrash.Add(entry.Id);
         }
-        else if (GoesToTrash(source))
+        else if (isTaken)
         {
             entry.State = TrashState.Kept;
             entry.Bindings = bindings ?? TrashedBindings.None;
-            entry.Queue = QueueLike(source, owningUser: 0);
+            entry.Queue = QueueLike(source, owningUser: 0, removal.Queue);
         }
 
         Trash.Add(entry);
-        LimitNotices(source.Host.Id, entry);
+        LimitNotices(removal.Queue.VirtualHost, entry);
         return entry;
     }
 
-    private Queue QueueLike(Queue source, ulong owningUser)
+    private Queue QueueLike(Queue source, ulong owningUser, QueueName name)
     {
         var layers = new SettingLayers(source.Layers.Declaration) { Overrides = source.Layers.Overrides };
-        return new Queue(state.Memory, Trash.LedgerOf(source.Host.Id), source.Id, source.Name, owner: 0, layers)
+        return new Queue(state.Memory, Trash.LedgerOf(name.VirtualHost), source.Id, name, owner: 0, layers)
         {
             Role = QueueRole.Trash,
             NextSequence = source.NextSequence,
@@ -350,32 +399,17 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         };
     }
 
-    /// <summary>
-    /// Routine drops go first. Among the same kind, the virtual host that uses most of the scarce resource loses its oldest
-    /// entry. So one virtual host cannot take the share of another.
-    /// </summary>
-    private TrashEntry NextToEvict(Func<TrashUse, long> measure)
-    {
-        scope.Work += Trash.HostCount * Work.Comparison;
-        HostTrash largest = Trash.Hosts.Where(host => host.Kept.Count > 0).MaxBy(host => measure(host.Use))!;
-
-        // Programs that delete empty queues all day must not push out an entry with messages.
-        int compared = Trash.Use.Entries > MaxKeptEntries ? MaxCompared : 1;
-        scope.Work += compared * Work.Comparison;
-        TrashEntry oldest = largest.Kept.Take(compared).Select(id => Trash.Find(id)!).MinBy(each => each.Queue!.Messages.Count)!;
-        HostTrash? withRoutine = Trash.Hosts.Where(host => host.Routine.Count > 0).MaxBy(host => measure(host.Use));
-        return withRoutine is null || (compared > 1 && oldest.Queue!.Messages.Count == 0)
-            ? oldest : Trash.Find(withRoutine.Routine.Min)!;
-    }
-
     private void Evict(TrashEntry entry)
     {
         scope.Work += Work.Definition;
         scope.Results.EvictedTrash.Add(entry.Id);
         bool isOff = state.Limits.TrashMs == 0;
+        EventCause cause = isOff ? EventCause.Expired : EventCause.NoRoom;
         long messages = entry.Queue!.Messages.Count;
-        state.Events.OnDiscarded(entry, messages, isOff ? EventCause.Expired : EventCause.NoRoom);
-        Trash.Counters = Trash.Counters with { Evicted = Trash.Counters.Evicted + (isOff ? 0 : messages) };
+        state.Events.OnDiscarded(entry, messages, cause);
+        long behind = RemoveBehind(entry, cause);
+        entry.Lost += behind;
+        Trash.Counters = Trash.Counters with { Evicted = Trash.Counters.Evicted + (isOff ? 0 : messages + behind) };
         if (entry.Removal.IsRoutine)
         {
             Trash.Remove(entry);
@@ -410,6 +444,11 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         long messages = entry.Queue?.Messages.Count ?? 0;
         state.Events.OnDiscarded(entry, messages, cause);
         Trash.Remove(entry);
-        return messages;
+        return messages + RemoveBehind(entry, cause);
     }
+
+    /// <summary>Removes the entries of a deleted virtual host, which nobody could reach without the entry of that host.</summary>
+    /// <returns>The number of their messages.</returns>
+    private long RemoveBehind(TrashEntry entry, EventCause cause) =>
+        entry.Removal.DeletedHost is { } host ? EntriesOf(host).Sum(each => Remove(each, cause)) : 0;
 }

@@ -31,10 +31,11 @@ public sealed class EngineSnapshot : IDisposable
     internal CapturedState Captured => _captured;
 
     /// <summary>
-    /// All messages of all queues and of the trash. Their contents must stay in the log. One item may cover the contents of many
-    /// packed messages.
+    /// All messages of all queues and of the trash. Their contents must stay in the log.
     /// </summary>
-    public IEnumerable<Message> Messages()
+    /// <param name="isExact">If false, one item may cover many packed messages and the bytes between them. That is
+    /// faster.</param>
+    public IEnumerable<Message> Messages(bool isExact = false)
     {
         // Not LINQ: with millions of messages, its iterators took a fifth of the time to load a snapshot.
         foreach (CapturedQueue queue in _captured.QueuesWithTrash)
@@ -54,7 +55,7 @@ public sealed class EngineSnapshot : IDisposable
 
             foreach ((ulong start, Block block) in queue.Blocks)
             {
-                foreach (Message content in block.Contents(start))
+                foreach (Message content in isExact ? block.Messages(start) : block.Contents(start))
                 {
                     yield return content;
                 }

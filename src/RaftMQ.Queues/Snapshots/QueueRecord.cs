@@ -146,7 +146,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         };
     }
 
-    public Queue Restore(EngineState state, Policy? policy, Policy? operatorPolicy)
+    public Queue Restore(EngineState state, Policy? policy, Policy? operatorPolicy, EngineMemory memory)
     {
         // Copy the name, so that it does not keep the snapshot in memory.
         QueueName name = Name with { Utf8 = Name.Utf8.ToArray() };
@@ -158,7 +158,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         };
         VirtualHostState host =
             Role == QueueRole.Trash ? state.Trash.LedgerOf(name.VirtualHost) : state.VirtualHosts.FindOrDeleted(name.VirtualHost);
-        return new Queue(state.Memory, host, Id, name, Owner, layers)
+        return new Queue(memory, host, Id, name, Owner, layers)
         {
             Counters = Counters,
             OwningUser = OwningUser,

@@ -46,7 +46,7 @@ internal sealed partial class SnapshotDecoder
             "a queue is there twice");
         Require(record.Role != QueueRole.Trash, "a queue of the trash has no entry");
         Policy? policy = PolicyOf(NameKind.Policy, host, record.Policy);
-        return record.Restore(_state, policy, PolicyOf(NameKind.OperatorPolicy, host, record.OperatorPolicy));
+        return record.Restore(_state, policy, PolicyOf(NameKind.OperatorPolicy, host, record.OperatorPolicy), _state.Memory);
     }
 
     private IEnumerable<Step> Contents(Queue queue, CapturedQueue? lender)

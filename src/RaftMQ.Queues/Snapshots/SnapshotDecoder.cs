@@ -6,8 +6,7 @@ namespace RaftMQ.Queues.Snapshots;
 /// the state. So a check applies the same rules as a restore, although the check keeps almost nothing.
 /// </summary>
 /// <param name="isDryRun">Whether each record only adds to the hash and the size of the state, and is then forgotten.</param>
-internal sealed partial class SnapshotDecoder(
-    ClusterFeatures features, bool isDryRun, Action<long, EngineLimits>? checkSize = null)
+internal sealed partial class SnapshotDecoder(ClusterFeatures features, bool isDryRun, StateLimit? limit = null)
 {
     private readonly EngineState _state = new(storesItems: !isDryRun) { Features = features };
     private readonly HashSet<(NameKind Kind, uint Host, KeyHash Name)> _names = [];
@@ -16,6 +15,9 @@ internal sealed partial class SnapshotDecoder(
     private IEnumerator<Step>? _records;
     private ReadOnlyMemory<byte> _chunk;
     private int _offset;
+
+    /// <summary>The memory of the whole state with its trash, as the snapshot states it.</summary>
+    private long _statedBytes;
 
     /// <summary>The part of the state hash that belongs to the queues, offsets and bindings of a dry run.</summary>
     private ulong _hashOfForgotten;
@@ -61,6 +63,8 @@ internal sealed partial class SnapshotDecoder(
         {
             Require(TryReadRecord(), "something follows its end");
         }
+
+        RequireMemory(_isSkipping ? 0 : _state.MemoryBytesWithTrash - _unloadedBytes);
     }
 
     /// <summary>Call after the last chunk. The result of a dry run is no usable state.</summary>
@@ -94,8 +98,9 @@ internal sealed partial class SnapshotDecoder(
         bool isExtended = format == SnapshotEncoder.ExtendedFormat || hasTrash;
         Require(format == SnapshotEncoder.Format || isExtended, "its format is not known to this program");
         SnapshotScalars engine = Next(SnapshotScalars.Read);
-        checkSize?.Invoke(engine.MemoryBytes, engine.Limits);
         engine.Restore(_state);
+        _statedBytes = engine.MemoryBytes;
+        RequireMemory(hasTrash ? 0 : _statedBytes);
         long runs = NextCount();
         long hosts = NextCount();
         long exchanges = NextCount();
@@ -133,6 +138,14 @@ internal sealed partial class SnapshotDecoder(
         Require(_state.VirtualHosts.Used(Resource.Consumers) == consumerCount, "a consumer has no queue");
         Require(_state.MemoryBytesWithTrash == engine.MemoryBytes, "its size is not the one that it states");
         RestorePools();
+    }
+
+    private void RequireMemory(long bytes)
+    {
+        if (bytes > limit?.MaxBytes)
+        {
+            throw limit.Refusal(_statedBytes, _state.Limits);
+        }
     }
 
     private void ReadHost()
@@ -262,49 +275,6 @@ internal sealed partial class SnapshotDecoder(
             }
 
             yield return default;
-        }
-    }
-
-    private IEnumerable<Step> TrashEntries(long count)
-    {
-        var hash = new StateHash(_state);
-        uint lastId = 0;
-        for (long i = 0; i < count; i++)
-        {
-            TrashEntry entry = Next(TrashRecord.Read).Restore();
-            Require(entry.Id > lastId && entry.Id < _state.Trash.NextId, "an entry of the trash has a wrong id");
-            lastId = entry.Id;
-            List<BindingInfo> bindings = [];
-            IEnumerable<Step> records = Repeat(
-                NextCount(), (ref PayloadReader reader) => bindings.Add(TrashedBindings.Read(ref reader, entry.Removal.Queue)));
-            yield return default;
-            IEnumerable<Step> queue = entry.State == TrashState.Kept ? TrashedQueue(entry, _lender?.Trash[i].Queue) : [];
-            foreach (Step step in records.Concat(queue))
-            {
-                yield return step;
-            }
-
-            entry.Bindings = new TrashedBindings(bindings);
-            if (isDryRun)
-            {
-                _state.Trash.CountSize(entry, 1);
-                _hashOfForgotten += hash.Of(entry);
-            }
-            else
-            {
-                _state.Trash.Add(entry);
-            }
-        }
-    }
-
-    private IEnumerable<Step> TrashedQueue(TrashEntry entry, CapturedQueue? lender)
-    {
-        QueueRecord record = Next(QueueRecord.Read);
-        Require(record.Role == QueueRole.Trash && record.Name == entry.Removal.Queue, "an entry of the trash has a wrong queue");
-        entry.Queue = record.Restore(_state, policy: null, operatorPolicy: null);
-        foreach (Step step in Contents(entry.Queue, lender))
-        {
-            yield return step;
         }
     }
 

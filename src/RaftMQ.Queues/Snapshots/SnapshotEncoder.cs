@@ -20,6 +20,7 @@ internal sealed class SnapshotEncoder(CapturedState state, ClusterFeatures featu
     /// <summary>
     /// The format of a state whose trash has ever had an entry, which needs cluster version 3. The next id and the number of the
     /// entries follow the counts of the extended format. The entries come after the bindings, each with its bindings and queue.
+    /// From cluster version 4 on, an entry also states its memory, and has its definitions before its bindings.
     /// </summary>
     public const byte FormatWithTrash = 3;
 
@@ -134,9 +135,23 @@ internal sealed class SnapshotEncoder(CapturedState state, ClusterFeatures featu
 
     private IEnumerable<Step> Records(CapturedTrashEntry entry)
     {
+        Invariant.Require(!entry.IsUnloaded, "a state is encoded only with all its messages");
         entry.Record.Write(_writer);
         _writer.Number(entry.Bindings.Count);
+        if (features.TrashesDefinitions)
+        {
+            _writer.Number(entry.Definitions.Count);
+            _writer.Number(entry.MemoryBytes);
+        }
+
         yield return default;
+        foreach (byte[] request in entry.Definitions.Requests)
+        {
+            _writer.Number(request.Length);
+            _writer.Bytes(request);
+            yield return default;
+        }
+
         foreach (BindingInfo binding in entry.Bindings)
         {
             TrashedBindings.Write(_writer, binding);

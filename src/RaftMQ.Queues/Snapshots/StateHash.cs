@@ -32,8 +32,9 @@ internal sealed class StateHash(EngineState state)
     public ulong Of(TrashEntry entry)
     {
         ulong ofQueue = entry.Queue is null ? 0 : Of(entry.Queue);
+        ulong ofDefinitions = entry.Bindings.Hash + entry.Definitions.Hash;
         entry.Record.Write(_writer);
-        return RecordHash.Of(HashSeeds.Trash, RecordHash.Take(HashSeeds.Trash, _writer), ofQueue, entry.Bindings.Hash);
+        return RecordHash.Of(HashSeeds.Trash, RecordHash.Take(HashSeeds.Trash, _writer), ofQueue, ofDefinitions);
     }
 
     public ulong Of(Queue queue)

@@ -19,6 +19,9 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     /// <summary>Null until a message of the queue has had a key.</summary>
     public KeyIndex? Keys { get; private set; }
 
+    /// <summary>Whether a message has a key. This is known also if the pages store no items.</summary>
+    public bool HasKeys => Keys is { IsEmpty: false } || (Keys is not null && !memory.Origins.StoresItems);
+
     /// <summary>
     /// Adds a message to the group of its neighbour, or begins a new group. A message that returns from the trash, or gets
     /// notes, may lie in the middle of its former group. If its origin differs now, it splits that group.
@@ -127,9 +130,13 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
         Origin origin = reference.Origin;
         _pages.Add(position, reference);
         Count(origin, endsGroup: beginsGroup, 1);
-        if (!origin.LastValue.Key.IsEmpty && memory.Origins.StoresItems)
+        if (!origin.LastValue.Key.IsEmpty)
         {
-            (Keys ??= new KeyIndex()).Add(origin.LastValue.Key, position);
+            Keys ??= new KeyIndex();
+            if (memory.Origins.StoresItems)
+            {
+                Keys.Add(origin.LastValue.Key, position);
+            }
         }
 
         Hash += HashOf(position, origin);

@@ -19,7 +19,7 @@ internal sealed partial class QueueMessages
     /// Whether <see cref="Pack"/> has work. Groups, keys and expiries have indexes of single messages, and so prevent packing.
     /// </summary>
     public bool NeedsPacking => (IsLong(_ready.Count, Ready) || IsLong(_heldByQueue[Holder.Parked], Parked))
-        && Groups is not { Count: > 0 } && Keys is not { IsEmpty: false } && _expiries is null && !isDelayQueue;
+        && Groups is not { Count: > 0 } && !_origins.HasKeys && _expiries is null && !isDelayQueue;
 
     /// <summary>
     /// Whether the head may be unpacked without a check of the memory. The queue has paid for a few ordinary messages in advance.

@@ -72,6 +72,12 @@ internal sealed partial class QueueMessages(EngineMemory memory, VirtualHostStat
     /// <summary>The <see cref="Footprint"/> of all messages, without the origins of ordinary ones.</summary>
     public long MemoryBytes => BytesOf(_counted) + PackedMemoryBytes + QueueGroups.BytesOf(Groups?.Count ?? 0);
 
+    /// <summary>The <see cref="Footprint"/> of the origins of ordinary messages.</summary>
+    public long OriginBytes => _origins.MemoryBytes;
+
+    /// <summary>What the messages add to <see cref="TrashUse.DiskBytes"/> at least.</summary>
+    public long DiskBytes => Bytes + (2 * (((Count - Packed) * SnapshotSize.Message) + PackedSnapshotBytes));
+
     /// <summary>
     /// How many messages count their bodies together with other messages. None does in the trash, so that an eviction takes
     /// constant time.

@@ -18,6 +18,26 @@ internal sealed class TrashEntry(uint id, Removal removal)
     /// <inheritdoc cref="TrashInfo.Bindings"/>
     public TrashedBindings Bindings { get; set; } = TrashedBindings.None;
 
+    /// <inheritdoc cref="TrashInfo.Definitions"/>
+    public TrashedDefinitions Definitions { get; set; } = TrashedDefinitions.None;
+
+    /// <summary>
+    /// Whether this process has only the totals of the messages, because they did not fit into its memory
+    /// (src/RaftMQ.Queues/README.md#a-trash-that-does-not-fit). Not replicated.
+    /// </summary>
+    public bool IsUnloaded { get; set; }
+
+    /// <summary>Whether this process has evicted the entry after it was kept. Not replicated.</summary>
+    public bool WasEvictedEarly { get; set; }
+
+    /// <summary>About what an eviction frees of <see cref="TrashUse.MemoryBytes"/>. The entry must be kept.</summary>
+    public long MemoryBytes => Footprint.TrashEntry + Queue!.Messages.MemoryBytes + Queue.Messages.OriginBytes
+        + Bindings.MemoryBytes + Definitions.MemoryBytes;
+
+    /// <summary>What an eviction frees of <see cref="TrashUse.DiskBytes"/> at least. The entry must be kept.</summary>
+    public long DiskBytes =>
+        Queue!.Messages.DiskBytes + (2 * (TrashRecord.MaxEncodedBytes + Bindings.EncodedBytes + Definitions.EncodedBytes));
+
     /// <inheritdoc cref="TrashInfo.IsOpen"/>
     public bool IsOpen { get; set; }
 
@@ -37,12 +57,22 @@ internal sealed class TrashEntry(uint id, Removal removal)
     public uint IdIfKept => Queue is null ? 0 : id;
 
     public TrashRecord Record => new(id, removal, State, IsOpen, Lost, Restored);
+
+    /// <summary>Call this before a rule reads or changes single messages.</summary>
+    /// <exception cref="TrashNotLoadedException">The entry <see cref="IsUnloaded"/>.</exception>
+    public void RequireLoaded()
+    {
+        if (IsUnloaded)
+        {
+            throw new TrashNotLoadedException(id);
+        }
+    }
 }
 
 /// <summary>The scalars of a <see cref="TrashEntry"/>.</summary>
 internal readonly record struct TrashRecord(uint Id, Removal Removal, TrashState State, bool IsOpen, long Lost, long Restored)
 {
-    /// <summary>An upper bound for the encoded size, with the number of the bindings that follow.</summary>
+    /// <summary>An upper bound for the encoded size with the numbers that follow. No address needs all its 255 bytes.</summary>
     public const int MaxEncodedBytes = Removal.MaxEncodedBytes + 32;
 
     public void Write(PayloadWriter writer)

@@ -21,6 +21,13 @@ internal sealed class TrashTable
 
     /// <summary>The ids of the entries whose messages have <see cref="QueueMessages.NeedsPacking"/>.</summary>
     private readonly SortedSet<uint> _toPack = [];
+
+    /// <summary>The entries that changed since <see cref="UpdateEvictionOrder"/>.</summary>
+    private readonly HashSet<TrashEntry> _toRank = [];
+
+    /// <summary>The kept entries with a <see cref="Removal.DeletedHost"/>, by that id.</summary>
+    private readonly Dictionary<uint, TrashEntry> _ofDeletedHosts = [];
+    private readonly HashSet<TrashEntry> _unloaded = [];
     private ulong _hash;
     private int _kept;
 
@@ -41,6 +48,9 @@ internal sealed class TrashTable
 
     public int HostCount => _hosts.Count;
 
+    /// <summary>The entries that are <see cref="TrashEntry.IsUnloaded"/>.</summary>
+    public IReadOnlyCollection<TrashEntry> Unloaded => _unloaded;
+
     public TrashUse Use => new(
         _kept, _sums.Used(Resource.Messages), _sums.Used(Resource.Bytes), _sums.Used(Resource.MemoryBytes),
         _sums.SnapshotBytes + ((long)_kept * TrashRecord.MaxEncodedBytes));
@@ -56,6 +66,12 @@ internal sealed class TrashTable
     public TrashEntry? FindOpen(uint queue, ulong below = 0) =>
         _open.Count == 0 ? null : _open.GetValueOrDefault(new Pair(queue, below));
 
+    /// <summary>The kept entry with the definitions of a deleted virtual host.</summary>
+    public TrashEntry? OfDeletedHost(uint virtualHost) => _ofDeletedHosts.GetValueOrDefault(virtualHost);
+
+    /// <summary>What the entries of a deleted virtual host hold; nothing for any other entry.</summary>
+    public TrashUse UseBehind(TrashEntry entry) => entry.Removal.DeletedHost is { } id && Of(id) is { } host ? host.Use : default;
+
     public HostTrash? Of(uint virtualHost) => _hosts.GetValueOrDefault(virtualHost);
 
     /// <summary>The <see cref="Queue.Host"/> for the queue of a new entry.</summary>
@@ -65,11 +81,21 @@ internal sealed class TrashTable
     {
         HostTrash host = HostOf(entry.Removal.Queue.VirtualHost);
         _entries.Add(entry.Id, entry);
-        Oldest ??= entry;
+        Oldest = Oldest?.Id < entry.Id ? Oldest : entry;
         (entry.Queue is null ? host.Notices : host.Kept).Add(entry.Id);
         if (entry.Removal.IsRoutine)
         {
             host.Routine.Add(entry.Id);
+        }
+
+        if (entry is { Queue: not null, Removal.DeletedHost: { } deleted })
+        {
+            _ofDeletedHosts.Add(deleted, entry);
+        }
+
+        if (entry.IsUnloaded)
+        {
+            _unloaded.Add(entry);
         }
 
         CountSize(entry, 1);
@@ -91,12 +117,34 @@ internal sealed class TrashTable
         }
     }
 
+    /// <param name="request">See <see cref="TrashedDefinitions.Requests"/>.</param>
+    public void AddDefinition(TrashEntry entry, byte[] request)
+    {
+        TrashedDefinitions before = entry.Definitions;
+        TrashedDefinitions after = before.With(request);
+        entry.Definitions = after;
+        entry.Queue!.Host.CountSize(after.MemoryBytes - before.MemoryBytes, after.EncodedBytes - before.EncodedBytes);
+        MarkChanged(entry);
+    }
+
+    /// <summary>Call this before you read a <see cref="HostTrash.Order"/>. Only changed entries are ranked again.</summary>
+    public void UpdateEvictionOrder()
+    {
+        foreach (TrashEntry entry in _toRank)
+        {
+            Of(entry.Removal.Queue.VirtualHost)!.Order.Set(entry, UseBehind(entry).Messages);
+        }
+
+        _toRank.Clear();
+    }
+
     /// <summary>Removes the queue of an entry in constant time. The entry stays as a notice of the loss.</summary>
     public void Evict(TrashEntry entry, TrashState state)
     {
         entry.Lost += entry.Queue!.Messages.Count;
         DropQueue(entry);
         entry.State = state;
+        entry.WasEvictedEarly = state == TrashState.Evicted;
         Of(entry.Removal.Queue.VirtualHost)!.Notices.Add(entry.Id);
         MarkChanged(entry);
     }
@@ -123,6 +171,7 @@ internal sealed class TrashTable
     {
         entry.Captured = null;
         _changed.Add(entry);
+        RankAgain(entry);
         if (entry.Queue?.Messages.NeedsPacking == true)
         {
             _toPack.Add(entry.Id);
@@ -155,6 +204,7 @@ internal sealed class TrashTable
             _kept += sign;
             QueueTable.CountSize(queue, sign);
             queue.Host.CountSize(sign * (Footprint.TrashEntry + entry.Bindings.MemoryBytes), sign * entry.Bindings.EncodedBytes);
+            queue.Host.CountSize(sign * entry.Definitions.MemoryBytes, sign * entry.Definitions.EncodedBytes);
         }
     }
 
@@ -163,6 +213,20 @@ internal sealed class TrashTable
     private HostTrash HostOf(uint id) =>
         Of(id) ?? (_hosts[id] = new HostTrash(new VirtualHostState(new VirtualHostInfo(id, default), _sums) { IsLedger = true }));
 
+    /// <summary>The rank of a deleted virtual host depends on the entries of its queues.</summary>
+    private void RankAgain(TrashEntry entry)
+    {
+        if (entry.Queue is not null)
+        {
+            _toRank.Add(entry);
+        }
+
+        if (_ofDeletedHosts.Count > 0 && OfDeletedHost(entry.Removal.Queue.VirtualHost) is { } ofHost)
+        {
+            _toRank.Add(ofHost);
+        }
+    }
+
     private void DropQueue(TrashEntry entry)
     {
         CountSize(entry, -1);
@@ -170,7 +234,18 @@ internal sealed class TrashTable
         entry.Queue?.Offsets = StoredOffsets.None;
         entry.Queue = null;
         entry.Bindings = TrashedBindings.None;
-        Of(entry.Removal.Queue.VirtualHost)!.Kept.Remove(entry.Id);
+        entry.Definitions = TrashedDefinitions.None;
+        entry.IsUnloaded = false;
+        HostTrash host = Of(entry.Removal.Queue.VirtualHost)!;
+        host.Kept.Remove(entry.Id);
+        host.Order.Remove(entry.Id);
+        _toRank.Remove(entry);
+        _unloaded.Remove(entry);
+        RankAgain(entry);
+        if (entry.Removal.DeletedHost is { } deleted)
+        {
+            _ofDeletedHosts.Remove(deleted);
+        }
     }
 }
 
@@ -184,6 +259,8 @@ internal sealed class HostTrash(VirtualHostState ledger)
 
     /// <summary>The part of <see cref="Kept"/> that <see cref="Removal.IsRoutine"/>.</summary>
     public SortedSet<uint> Routine { get; } = [];
+
+    public EvictionOrder Order { get; } = new();
 
     /// <summary>The ids of the entries without a queue.</summary>
     public SortedSet<uint> Notices { get; } = [];

@@ -71,9 +71,6 @@ public sealed class QueueActivity
     /// </summary>
     internal bool HasEndedByForce { get; set; }
 
-    /// <summary>How many messages the trash has taken, or would have taken with more room.</summary>
-    internal long OfferedToTrash { get; set; }
-
     /// <summary>The drops for one of the reasons up to <see cref="DropReason.DeadLetterLost"/>.</summary>
     public Loss LostBy(DropReason reason) => _losses?[(int)reason] ?? default;
 

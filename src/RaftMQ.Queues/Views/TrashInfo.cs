@@ -24,6 +24,9 @@ public enum TrashCause : byte
 
     /// <summary>See <see cref="Publish.GoesToTrash"/>.</summary>
     Refused,
+
+    /// <summary>One entry has the definitions of the virtual host, and one more for each queue has its messages.</summary>
+    VirtualHostDeleted,
 }
 
 /// <summary>Whether the trash has the messages of an entry. The numbers are part of the snapshot format.</summary>
@@ -58,7 +61,14 @@ public sealed record Removal(TrashCause Cause, QueueName Queue, uint QueueId, lo
     public Utf8Text Policy { get; init; }
 
     /// <summary>Whether the queue itself was removed, so that a restore has to declare and bind it again.</summary>
-    public bool IsOfWholeQueue => Cause is TrashCause.QueueDeleted or TrashCause.QueueExpired or TrashCause.QueueEnded;
+    public bool IsOfWholeQueue =>
+        Cause is TrashCause.QueueDeleted or TrashCause.QueueExpired or TrashCause.QueueEnded or TrashCause.VirtualHostDeleted;
+
+    /// <summary>
+    /// The id of the deleted virtual host whose definitions the entry has; otherwise null. Such an entry belongs to the default
+    /// virtual host, and <see cref="Queue"/> is the name of the deleted one. The entries with the messages keep the old id.
+    /// </summary>
+    public uint? DeletedHost => Cause == TrashCause.VirtualHostDeleted && QueueId == 0 ? (uint)Below : null;
 
     /// <summary>
     /// Whether the broker has dropped the messages unasked. That can go on all day. So such drops share an entry, and the trash
@@ -72,8 +82,8 @@ public sealed record Removal(TrashCause Cause, QueueName Queue, uint QueueId, lo
     public bool IsSideEffect => Cause is TrashCause.SettingsChanged or TrashCause.PolicyChanged;
 
     /// <summary>
-    /// Tells the open entries of one queue apart: the <see cref="PurgeQueue.Below"/> of a purge, or a number above all positions
-    /// for single routine drops; otherwise 0.
+    /// Tells the open entries of one queue apart: the <see cref="PurgeQueue.Below"/> of a purge, a number above all positions for
+    /// single routine drops, or <see cref="DeletedHost"/>; otherwise 0.
     /// </summary>
     internal ulong Below { get; init; }
 
@@ -92,7 +102,7 @@ public sealed record Removal(TrashCause Cause, QueueName Queue, uint QueueId, lo
 
     internal static Removal Read(ref PayloadReader reader)
     {
-        var cause = (TrashCause)reader.Number((long)TrashCause.Refused);
+        var cause = (TrashCause)reader.Number((long)TrashCause.VirtualHostDeleted);
         QueueName queue = reader.Name();
         queue = queue with { Utf8 = queue.Utf8.ToArray(), IsOfExchange = reader.Flag() };
         return new Removal(cause, queue, reader.SmallNumber(), reader.Number(Message.MaxTimeMs))
@@ -115,7 +125,7 @@ public sealed record TrashInfo(uint Id, Removal Removal, TrashState State)
     /// <summary>Whether more messages of the same removal may arrive.</summary>
     public bool IsOpen { get; init; }
 
-    /// <summary>How many messages the trash has now.</summary>
+    /// <summary>How many messages the trash has now. For a <see cref="Removal.DeletedHost"/>, those of all its queues.</summary>
     public long Messages { get; init; }
 
     /// <summary>The size of these messages in the log, in bytes.</summary>
@@ -135,6 +145,9 @@ public sealed record TrashInfo(uint Id, Removal Removal, TrashState State)
 
     /// <summary>The bindings of a deleted queue, the oldest first.</summary>
     public IReadOnlyList<BindingInfo> Bindings { get; init; } = [];
+
+    /// <summary>What a deleted virtual host or exchange has consisted of.</summary>
+    public TrashedDefinitions Definitions { get; init; } = TrashedDefinitions.None;
 
     /// <summary>The stored offsets of a deleted stream, by the names of their readers.</summary>
     public IReadOnlyDictionary<Utf8Text, long> Offsets { get; init; } = StoredOffsets.None.ByName;

@@ -171,6 +171,12 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
             machine.Apply(requests with { IsChecked = isChecked && entry.Kind == EntryKind.Command }, results);
             return true;
         }
+        catch (TrashNotLoadedException missing)
+        {
+            throw new StorageRefusedException(
+                $"this process has too little memory for log entry {entry.Index}: {missing.Message}. Nothing is lost; "
+                + "give it more memory and start it again");
+        }
         catch (Exception thrown)
         {
             cause = thrown;

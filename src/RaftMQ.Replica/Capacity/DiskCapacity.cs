@@ -12,6 +12,12 @@ internal sealed class DiskCapacity(ReplicaContext context)
     /// </summary>
     private const int BetweenTransfersMs = 5_000;
 
+    /// <summary>
+    /// Even a full disk keeps this part of a segment for the trash: 4 MiB by default. Space returns only in whole segments, so
+    /// evicting less would gain little or nothing.
+    /// </summary>
+    private const int LeastTrashRoomShare = 4;
+
     private (ServerId Leader, RequestOutcome Outcome, LimitReached Limit)? _leaderRefusal;
     private ServerId? _reportingLeader;
     private DiskSpaceInput _space = new(WalSpace.Ample, long.MaxValue);
@@ -65,7 +71,13 @@ internal sealed class DiskCapacity(ReplicaContext context)
         get
         {
             QueueEngine queues = context.Machine;
-            long room = IsFull ? 0 : Math.Max(0, FreeBytes) / 2;
+            if (queues.RoomWithoutUnloadedTrash is { } withoutUnloaded)
+            {
+                return withoutUnloaded;
+            }
+
+            // FreeBytes is half of the free space already.
+            long room = Math.Max(IsFull ? 0 : FreeBytes, _space.SegmentBytes / LeastTrashRoomShare);
             long mostBytes = queues.MessageBytes + queues.TrashUse.Bytes + (2 * queues.MaxSnapshotBytes);
             if (!queues.Features.HasTrash || room / 2 > mostBytes)
             {

@@ -39,15 +39,19 @@ public readonly record struct Heap(long Bytes)
     /// needs.</exception>
     public void Require(long stateBytes, EngineLimits limits)
     {
-        if (stateBytes <= MaxStateBytes)
+        if (stateBytes > MaxStateBytes)
         {
-            return;
+            throw Refusal(stateBytes, limits);
         }
+    }
 
+    /// <summary>The error for a state that does not fit.</summary>
+    internal StorageRefusedException Refusal(long stateBytes, EngineLimits limits)
+    {
         string largest = limits.MaxMemoryBytes > stateBytes && limits.MaxMemoryBytes < EngineLimits.Highest
             ? $". Later log entries may make the queues grow to {Needs(limits.MaxMemoryBytes)}"
             : "";
-        throw new StorageRefusedException(
+        return new StorageRefusedException(
             $"this process has too little memory, a heap of {Bytes / Mebibyte} MiB: the queues take {Needs(stateBytes)}"
             + $"{largest}. Nothing is lost; give it more memory and start it again");
     }

@@ -15,6 +15,9 @@ public sealed record SparesRequired(int Count) : DiskWork;
 
 public sealed record SpareAdded(SpareSegment Spare) : DiskWork;
 
+/// <summary>Asks the log worker to continue in a new segment, if it still writes to this one.</summary>
+public sealed record SegmentEndRequired(int Number) : DiskWork;
+
 /// <summary>
 /// Asks the log worker to replace the log by a received snapshot. The <see cref="ReplicaDisk"/> does nothing else until the log
 /// worker replies with <see cref="LogReplaced"/>.

@@ -88,7 +88,17 @@ public sealed record SnapshotDropped : DiskWork;
 /// written at a time.
 /// </summary>
 /// <param name="FreesSpace">Whether the snapshot is taken to free disk space. If true, all older snapshots are deleted.</param>
-public sealed record SnapshotSave(SnapshotMetadata Metadata, EngineSnapshot State, bool FreesSpace) : DiskWork;
+public sealed record SnapshotSave(SnapshotMetadata Metadata, EngineSnapshot State, bool FreesSpace) : DiskWork
+{
+    /// <summary>Whether the running erasure keeps the messages of this state. <see cref="ErasureEndedInput"/> follows.</summary>
+    public bool Erases { get; init; }
+}
+
+/// <summary>
+/// Begins an erasure (src/RaftMQ.Storage/README.md#erasure). Completed by <see cref="SegmentsEndedInput"/>, or by
+/// <see cref="ErasureEndedInput"/> if a received snapshot replaces the log.
+/// </summary>
+public sealed record ErasureBegin : DiskWork;
 
 /// <summary>A backup waits for the requested snapshot. So the disk writes it before it continues a compaction.</summary>
 public sealed record SnapshotAwaited : DiskWork;

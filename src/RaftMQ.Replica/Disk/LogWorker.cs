@@ -35,6 +35,10 @@ public sealed class LogWorker : IDiskWorker
             {
                 _log.AddSpare(added.Spare);
             }
+            else if (item is SegmentEndRequired end && _log.TryEndSegment(end.Number))
+            {
+                results.Add(new LogWritten(_log.TakeUpdate()));
+            }
         }
 
         Write(results);

@@ -36,6 +36,7 @@ public sealed record MinorityRecovery(
 
         QueueEngine machine = folder.Restored?.Machine ?? new QueueEngine();
         ApplyLog(folder, machine, cuts ?? new RecoveryCuts(), progress);
+        machine.EvictUnloadedTrash();
         EngineSnapshot state = machine.Capture();
 
         IReadOnlyList<LogEntry> known = recovered.Configurations;

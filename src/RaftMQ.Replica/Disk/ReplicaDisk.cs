@@ -12,6 +12,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     private readonly ReplicaFolder _folder;
     private readonly SnapshotUpkeep _upkeep;
     private readonly SnapshotTransfers _transfers;
+    private readonly DiskErasure _erasure;
     private readonly Scrubber _scrub;
 
     /// <summary>Work that waits until the log is replaced by a received snapshot.</summary>
@@ -33,6 +34,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         (_files, _folder) = (files, folder);
         _upkeep = new SnapshotUpkeep(folder);
         _transfers = new SnapshotTransfers(files, folder, _upkeep);
+        _erasure = new DiskErasure(folder, _upkeep);
         _scrub = new Scrubber(files, folder.Log, folder.Bodies, folder.Snapshots, folder.Options);
     }
 
@@ -125,6 +127,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
             }
 
             results.Add(saved);
+            _erasure.OnSaved(saved, results);
             ReportReleased(results);
         }
 
@@ -138,7 +141,13 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
             RequireSpares();
         }
 
+        SegmentEndRequired? segmentEnd = _erasure.Continue(isTick, results);
         GiveSpares(results);
+        if (segmentEnd is not null)
+        {
+            results.Add(segmentEnd);
+        }
+
         ReportSpace(results);
         return more;
     }
@@ -166,6 +175,9 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
                 break;
             case SnapshotSave save:
                 _early = save;
+                break;
+            case ErasureBegin:
+                _erasure.Begin();
                 break;
             case SnapshotAwaited:
                 _upkeep.IsSnapshotUrgent = true;
@@ -235,12 +247,16 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         if (Log.Holds(save.Metadata.Last))
         {
             _early = null;
-            _upkeep.Begin(save, SnapshotChunkBytes);
+            _upkeep.Begin(save, SnapshotChunkBytes, _erasure.OnSaving(save));
         }
         else if (_requiredSpares > 0)
         {
             _early = null;
             results.Add(new SnapshotSavedInput(0));
+            if (save.Erases)
+            {
+                _erasure.Cancel(results);
+            }
         }
     }
 
@@ -280,6 +296,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         var report = new DiskSpaceInput(space, Log.FreeBytes, _files.BudgetInForce)
         {
             UnusedBytes = Log.UnusedBytes,
+            SegmentBytes = Log.SegmentBytes,
             Headroom = Log.Headroom,
             HasRoomForCleanup = space == WalSpace.Exhausted && _requiredSpares == 0 && Log.HasRoomForCleanup,
         };
@@ -352,6 +369,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         _postponed = new Queue<DiskWork>(_postponed.Where(work => work is not SparesRequired));
         Log.OnReplaced(update, state.Metadata);
         _transfers.OnLogReplaced();
+        _erasure.Cancel(results);
         _upkeep.OnLogReplaced(state);
 
         // Nothing has read the kept files, so check them for damage soon.

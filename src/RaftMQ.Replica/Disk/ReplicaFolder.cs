@@ -57,14 +57,7 @@ public sealed record ReplicaFolder(
             IdentityFile.Write(files, identity);
         }
 
-        if (identity.Server.Node != node)
-        {
-            string cluster = identity.Cluster.IsSet ? $"cluster {identity.Cluster}, " : string.Empty;
-            throw new StorageRefusedException(
-                $"the data folder {files.Description} belongs to {cluster}node {identity.Server.Node}, and this is node {node}; "
-                + "a folder is never shared or renamed: use that node's id, or start with an empty folder");
-        }
-
+        RequireOwner(files, identity, node);
         ClusterVersions versions = understands ?? ClusterVersions.OfThisProgram;
 
         // Open the snapshots first: an unfinished snapshot may occupy the space that the log needs to recover.
@@ -110,6 +103,18 @@ public sealed record ReplicaFolder(
         {
             log.Dispose();
             throw;
+        }
+    }
+
+    /// <exception cref="StorageRefusedException">The folder belongs to another node.</exception>
+    public static void RequireOwner(IFileSystem files, ServerIdentity identity, NodeId node)
+    {
+        if (identity.Server.Node != node)
+        {
+            string cluster = identity.Cluster.IsSet ? $"cluster {identity.Cluster}, " : string.Empty;
+            throw new StorageRefusedException(
+                $"the data folder {files.Description} belongs to {cluster}node {identity.Server.Node}, and this is node {node}; "
+                + "a folder is never shared or renamed: use that node's id, or start with an empty folder");
         }
     }
 

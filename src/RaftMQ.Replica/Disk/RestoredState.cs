@@ -10,6 +10,9 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     /// </summary>
     public long BytesBelow { get; init; }
 
+    /// <summary>Whether <see cref="Live"/> lacks bodies that the snapshot needs: those of the unloaded trash.</summary>
+    public bool IsLivePartial { get; } = Machine.HasUnloadedTrash;
+
     /// <summary>Restores the state from a snapshot that was received completely.</summary>
     /// <exception cref="FormatException">The snapshot is damaged or incomplete.</exception>
     /// <exception cref="StorageRefusedException">This program does not support its cluster version, or the state is too large for
@@ -33,7 +36,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
 
         RequireRules(state.Metadata, understands);
         LogIndex last = state.Metadata.Last.Index;
-        return state.Live.In(sink.KeptUpTo.Next, last).SequenceEqual(sink.Bodies.In(new LogIndex(1), last))
+        return state.IsLivePartial || state.Live.In(sink.KeptUpTo.Next, last).SequenceEqual(sink.Bodies.In(new LogIndex(1), last))
             ? state
             : throw new FormatException("the message bodies in the snapshot are not those that its state refers to");
     }
@@ -48,8 +51,8 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     {
         VersionCheck.Require(metadata.Configurations, understands, $"the snapshot up to entry {metadata.Last}");
         RequireConfigurations(metadata);
-        QueueEngine machine =
-            QueueEngine.Restore(chunks, metadata.StateHash, FeaturesOf(metadata), (heap ?? Heap.Unlimited).Require);
+        StateLimit? limit = heap is { } own ? new StateLimit(own.MaxStateBytes, own.Refusal) : null;
+        QueueEngine machine = QueueEngine.Restore(chunks, metadata.StateHash, FeaturesOf(metadata), limit);
         using EngineSnapshot state = machine.Capture();
         RequireNotNewer(metadata, state.LastIndex, state.LastTimeMs);
         return new RestoredState(machine, metadata, bytes, LiveIn(state));

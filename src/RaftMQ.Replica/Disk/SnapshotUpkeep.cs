@@ -21,6 +21,7 @@ internal sealed class SnapshotUpkeep
     private readonly List<(LogPosition Snapshot, LiveBodies Live)> _live = [];
     private readonly DeletionPause _pause = new();
     private IEnumerator<Message>? _toList;
+    private ExactBodies? _exact;
     private long _ticks;
 
     /// <summary>The <see cref="WriteAheadLog.EndOffset"/> up to which the steps of the current snapshot have kept pace.</summary>
@@ -34,7 +35,7 @@ internal sealed class SnapshotUpkeep
         _folder = folder;
         if (folder.Restored is { } restored)
         {
-            _live.Add((restored.Metadata.Last, restored.Live));
+            AddListOf(restored);
 
             // The previous process may have ended before everything was freed.
             Release();
@@ -58,13 +59,15 @@ internal sealed class SnapshotUpkeep
 
     private SnapshotStore Snapshots => _folder.Snapshots;
 
-    public void Begin(SnapshotSave save, int chunkBytes)
+    /// <param name="exact">Gets the messages of the snapshot; null for none.</param>
+    public void Begin(SnapshotSave save, int chunkBytes, ExactBodies? exact = null)
     {
         LogIndex previous = _live is [.., var newest] ? newest.Snapshot.Index : LogIndex.Zero;
         _live.Add((save.Metadata.Last, new LiveBodies()));
         IsSnapshotUrgent |= save.FreesSpace;
         _pacedOffset = _folder.Log.EndOffset;
-        _toList = save.State.Messages().GetEnumerator();
+        _exact = exact;
+        _toList = save.State.Messages(isExact: exact is not null).GetEnumerator();
         IEnumerable<ReadOnlyMemory<byte>> chunks = StateCheck.Checked(save.Metadata, save.State.Encode(chunkBytes), previous);
         Snapshots.Begin(save.Metadata, chunks, save.FreesSpace);
     }
@@ -142,7 +145,7 @@ internal sealed class SnapshotUpkeep
     /// <summary>Ends the compaction, because a received snapshot is about to replace everything.</summary>
     public void Pause() => _folder.Compaction.End();
 
-    /// <summary>Continues the compaction. Called when the received snapshot could not be installed.</summary>
+    /// <summary>Begins the compaction again, for example because a received snapshot could not be installed.</summary>
     public void Continue() => Compact();
 
     /// <summary>Called when a received snapshot has replaced the log and all other snapshots.</summary>
@@ -150,11 +153,21 @@ internal sealed class SnapshotUpkeep
     {
         _toList?.Dispose();
         _toList = null;
+        _exact = null;
         _live.Clear();
-        _live.Add((state.Metadata.Last, state.Live));
+        AddListOf(state);
 
         // The files that the installation has kept may have few or no live bodies.
         Release();
+    }
+
+    /// <summary>Without a list, a snapshot is not sent, and nothing is compacted while it is the oldest.</summary>
+    private void AddListOf(RestoredState state)
+    {
+        if (!state.IsLivePartial)
+        {
+            _live.Add((state.Metadata.Last, state.Live));
+        }
     }
 
     private SnapshotSavedInput? StepOnce(int stepBytes)
@@ -186,6 +199,7 @@ internal sealed class SnapshotUpkeep
             {
                 _toList.Dispose();
                 _toList = null;
+                _exact = null;
                 if (_live is [.., var previous, _])
                 {
                     live.ShareWith(previous.Live);
@@ -196,6 +210,7 @@ internal sealed class SnapshotUpkeep
 
             EntryPart part = RestoredState.PartOf(_toList.Current);
             live.Add(part.Entry, part.Offset, part.Length);
+            _exact?.Add(part);
         }
     }
 

@@ -34,7 +34,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
 
     public void OnTick()
     {
-        if (!context.MayChangeMembers)
+        // A new version may have to convert the messages of the trash.
+        if (!context.MayChangeMembers || context.Machine.HasUnloadedTrash)
         {
             return;
         }

@@ -75,7 +75,12 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// </summary>
     private const int SomePagesBytes = 32 * 1024;
 
+    private const int FreedMemoryBytes = 8 * 1024 * 1024;
+
     private LogTime _appliedTime;
+
+    /// <summary>The largest state since the newest snapshot was taken, without the trash.</summary>
+    private long _peakMemoryBytes;
     private long _loggedBytes;
     private long _lastSnapshotBytes;
     private long _noSnapshotBeforeMs;
@@ -89,6 +94,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private SnapshotMark _older;
 
     public LogPosition Newest => _newest.Last;
+
+    public ErasureScheduler Erasure { get; } = new(context);
 
     /// <summary>Why a snapshot has failed its check; null if no check has failed since the newest snapshot.</summary>
     public string? FailedCheck { get; private set; }
@@ -120,7 +127,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// Whether an idle single node needs one more log entry, so that it can shrink its folder with a second snapshot. Unlike a
     /// node of a cluster, it must keep two snapshots, because no other node could replace a damaged one.
     /// </summary>
-    public bool WantsEntry => IsOnlyVoter && context.Applied == Newest && ShouldShrink;
+    public bool WantsEntry => (IsOnlyVoter && context.Applied == Newest && ShouldShrink) || Erasure.WantsEntry;
 
     /// <summary>Whether a follower with a full disk may have space for a snapshot of the current state.</summary>
     private bool MayFreeFollower =>
@@ -180,6 +187,12 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         && _older.HoldsBack(Now) >= Math.Max(context.Options.SnapshotLogBytes / SmallStateShare, StateBytes + SomePagesBytes)
         && context.Core.Leader is not null && context.Core.Peers.All(peer => peer.MatchIndex >= context.Applied.Index);
 
+    /// <summary>
+    /// Whether a start would need much more memory than the queues do now, because it would pass through a backlog that was
+    /// purged or consumed since. An operator may be about to lower the memory of the node.
+    /// </summary>
+    private bool HasFreedMuchMemory => _peakMemoryBytes > (4 * context.Machine.MemoryBytes) + FreedMemoryBytes;
+
     private bool IsOnlyVoter => context.Core.Membership is { Voters.Count: 1 };
 
     /// <summary>Continues from a snapshot: at a start, or after a snapshot from the leader was installed.</summary>
@@ -192,6 +205,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         // The times of the entries in a snapshot are unknown. None is older than the first entry of the cluster.
         context.EntryTimes.Add(metadata.Last.Index, Configurations is [var first, ..] ? first.Time : default);
         FailedCheck = null;
+        Erasure.OnSnapshotInstalled();
+        _peakMemoryBytes = context.Machine.MemoryBytes;
         _lastSnapshotBytes = restored.Bytes;
         _newest = Now;
         _older = restored.BytesBelow > 0 ? _newest with { LiveBytes = restored.BytesBelow } : _newest;
@@ -202,6 +217,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     {
         _loggedBytes += WriteAheadLog.SpaceFor(entry.Payload.Length);
         _appliedMs = context.NowMs;
+        _peakMemoryBytes = Math.Max(_peakMemoryBytes, context.Machine.MemoryBytes);
         _appliedTime = Applier.TimeFor(context.Machine, entry.Time);
         if (entry.Kind is EntryKind.Bootstrap or EntryKind.Command)
         {
@@ -223,6 +239,13 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// </param>
     public void Update(bool isWanted, bool isTruncating = false)
     {
+        if (context.Machine.HasUnloadedTrash)
+        {
+            return;
+        }
+
+        Erasure.Update();
+        isWanted |= Erasure.WantsSnapshot;
         if (isWanted && _saving is not null && !_isSavingAwaited)
         {
             _isSavingAwaited = true;
@@ -235,13 +258,17 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         }
 
         bool isDue = isWanted || MustFreeSpace || ShouldShrink || _loggedBytes - _newest.LoggedBytes >= DueBytes
-            || _newest.HoldsBack(Now, PaddingShare) >= MaxHeldBackBytes || FailedCheck is not null;
+            || _newest.HoldsBack(Now, PaddingShare) >= MaxHeldBackBytes || FailedCheck is not null || HasFreedMuchMemory;
         bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs && !isTruncating;
 
         // Wait for payload reads: after a new snapshot, the disk deletes the data that only the oldest snapshot needs.
         if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index))
         {
             TakeSnapshot();
+        }
+        else if (Erasure.IsCompacting)
+        {
+            DropOlderSnapshot();
         }
         else if ((ShouldShrink && !IsOnlyVoter) || _older.HoldsBack(_newest, PaddingShare) >= 2 * MaxHeldBackBytes)
         {
@@ -307,7 +334,12 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         {
             TermStarts = context.Core.Log.TermStartsUpTo(context.Applied.Index),
         };
-        context.Ports.AskDisk(new SnapshotSave(metadata, state, freesSpace));
+        _peakMemoryBytes = context.Machine.MemoryBytes;
+        context.Ports.AskDisk(new SnapshotSave(metadata, state, freesSpace) { Erases = Erasure.WantsSnapshot });
+        if (Erasure.WantsSnapshot)
+        {
+            Erasure.OnSnapshotTaken();
+        }
     }
 
     private void DropOlderSnapshot()

@@ -1,66 +1,59 @@
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
-/// Finds out whether the configuration file would still start this node. A running node never reads the file again, so a mistake
-/// in it would otherwise show only at the next start.
+/// Repeats the check of the start while the node runs. A running node never reads its settings and definitions again, so a
+/// mistake in them would otherwise show only at the next start.
 /// </summary>
 internal sealed class ConfigurationWatch : IDisposable
 {
     internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
-    private readonly ITimer? _timer;
-    private readonly Lock _gate = new();
+    /// <summary>A check may wait for a leader or for the name service. Its result is then unknown.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+
+    private readonly ITimer _timer;
+    private readonly TimeProvider _clock;
     private volatile string? _fault;
+    private volatile MessageBroker? _running;
+    private int _checks;
 
-    /// <summary>The last text of the file that had no fault.</summary>
-    private string? _goodText;
-
-    /// <summary>The addresses in that text on whose ports the running node does not listen.</summary>
-    private HostPort[] _newAddresses = [];
-
-    /// <param name="path">The file; null for none. A pipe is not watched, because it can be read only once.</param>
-    /// <param name="load">Loads the configuration as the start has done.</param>
-    public ConfigurationWatch(string? path, ServeConfiguration inForce, Func<ServeConfiguration> load, TimeProvider clock)
+    /// <param name="check">Throws if the next start would fail.</param>
+    public ConfigurationWatch(Func<MessageBroker?, CancellationToken, Task> check, TimeProvider clock)
     {
-        if (path is not null && (File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path)) is FileInfo
-            { Exists: true, Length: > 0 })
-        {
-            _timer = clock.CreateTimer(_ => Check(path, inForce, load), null, Interval, Interval);
-        }
+        _clock = clock;
+        _timer = clock.CreateTimer(_ => Checking = CheckAsync(check), null, Interval, Interval);
     }
 
     /// <summary>Why the next start would fail, or would not find this node's data; null if it would work.</summary>
     public string? Fault => _fault;
 
-    public void Dispose() => _timer?.Dispose();
-
-    private void Check(string path, ServeConfiguration inForce, Func<ServeConfiguration> load)
+    /// <summary>The broker of the node, once that has started.</summary>
+    public MessageBroker? Running
     {
-        // If the disk hangs, the previous check may still be running.
-        if (!_gate.TryEnter())
-        {
-            return;
-        }
+        get => _running;
+        set => _running = value;
+    }
 
+    /// <summary>The latest check, for tests.</summary>
+    internal Task Checking { get; private set; } = Task.CompletedTask;
+
+    public void Dispose() => _timer.Dispose();
+
+    private async Task CheckAsync(Func<MessageBroker?, CancellationToken, Task> check)
+    {
+        using var timeout = new CancellationTokenSource(Timeout, _clock);
         try
         {
-            string text = TextFile.Read(path);
-            if (text != _goodText)
+            // If the disk hangs, the previous check may still be running.
+            if (Interlocked.Increment(ref _checks) == 1)
             {
-                ServeConfiguration next = load();
-                _fault = Compare(path, inForce, next);
-                if (_fault is not null)
-                {
-                    return;
-                }
-
-                _goodText = text;
-                _newAddresses = [.. AddressesOf(next).Where(each => AddressesOf(inForce).All(used => used.Port != each.Port))];
+                await check(Running, timeout.Token);
+                _fault = null;
             }
-
-            _fault = _newAddresses.Select(address => WhyNotFree(path, address)).FirstOrDefault(fault => fault is not null);
+        }
+        catch (OperationCanceledException)
+        {
+            // The last result stays.
         }
         catch (Exception error)
         {
@@ -69,41 +62,7 @@ internal sealed class ConfigurationWatch : IDisposable
         }
         finally
         {
-            _gate.Exit();
+            Interlocked.Decrement(ref _checks);
         }
     }
-
-    private static HostPort[] AddressesOf(ServeConfiguration node) =>
-        [.. node.Listeners.Values, node.ClientListen, node.PeerListen ?? node.Self.Peer];
-
-    /// <summary>Binds the address without listening, so that no client can connect. A name is not looked up.</summary>
-    private static string? WhyNotFree(string path, HostPort address)
-    {
-        if (!IPAddress.TryParse(address.Host, out IPAddress? host))
-        {
-            return null;
-        }
-
-        try
-        {
-            using var socket = new Socket(host.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            socket.Bind(new IPEndPoint(host, address.Port));
-            return null;
-        }
-        catch (SocketException error) when (error.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
-        {
-            return $"{path} now names {address}, on which the node cannot listen: {error.Message}";
-        }
-        catch (SocketException)
-        {
-            // A member's address may belong to a router. The node then listens on another address.
-            return null;
-        }
-    }
-
-    private static string? Compare(string path, ServeConfiguration inForce, ServeConfiguration next) =>
-        next.NodeId != inForce.NodeId ? $"{path} now has the nodeId {next.NodeId}"
-        : next.DataFolder != inForce.DataFolder && !File.Exists(Path.Combine(next.DataFolder, IdentityFile.Name))
-            ? $"{path} now names the data folder {next.DataFolder}, which has no data of a node"
-            : null;
 }

@@ -52,6 +52,9 @@ internal static class Settings
         .. Protocol.All.SelectMany(protocol => protocol.Settings),
         .. TimeoutSettings(),
         .. WalSettings(),
+        OfReplica(
+            "maxClusterVersion", ClusterVersions.OfThisProgram.OldestServed, ClusterVersions.OfThisProgram.Newest,
+            r => r.Understands.Newest, (r, v) => r with { Understands = ClusterVersions.OfThisProgram.UpTo((int)v) }),
         new SwitchSetting("repair.automatic", (c, v) => c with { Node = c.Node with { AutomaticRepair = v } }),
         OfNode("repair.scrubPauseMs", 0, Week, n => n.ScrubPauseMs, (n, v) => n with { ScrubPauseMs = (int)v }),
         new SwitchSetting("metrics.enabled", (c, v) => c with { MetricsEnabled = v }),

@@ -57,10 +57,12 @@ internal sealed partial class NodeHost : IAsyncDisposable
         Monitor = new NodeMonitor(Broker, nodeLogger)
         {
             CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
+            CertificateNames = host => plan.Certificates?.Names(host) ?? true,
             DescribeLinks = _network.DescribeLinks,
-            FindStartFault = () => plan.FindStartFault() ?? plan.Certificates?.Fault,
+            FindStartFault = () => plan.Watch?.Fault ?? plan.Certificates?.Fault,
             Ports = plan.Ports(),
             Threads = Node.Threads,
+            FindSyncTime = () => Node.Syncs.Usual,
             MaxOpenFiles = OpenFileLimit.OfProcess(),
         };
         _sockets = new ClientSockets(plan.Http.MaxConnections, plan.MaxClientSockets);
@@ -144,7 +146,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         }
 
         _status = _plan.StatusSocket is null ? null
-            : StatusSocket.Open(_plan.StatusSocket, () => LocalStatus.Of(Monitor, _plan.Listeners), _logger);
+            : StatusSocket.Open(_plan.StatusSocket, () => LocalStatus.OfAsync(Monitor, _plan.Listeners), _logger);
     }
 
     /// <summary>Opens the journal. Call this when the data folder is free, so that the journal misses no entry.</summary>
@@ -158,6 +160,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         Node.Start(_plan.WrapFiles(files), Monitor.Journal.Observer);
         Broker.Connect(Node.Rpc);
+        _plan.Watch?.Running = Broker;
         return _startup.RunAsync(Broker, stop);
     }
 
@@ -233,6 +236,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         {
             Setup = _startup.Setup,
             Version = ProgramVersion.Number,
+            Erase = Node.Erase,
         };
     }
 

@@ -59,8 +59,8 @@ internal sealed record NodePlan : NodeSettings
     /// <summary>The settings for exporting metrics and spans with OTLP; null if nothing is exported.</summary>
     public OtlpSettings? Otlp { get; init; }
 
-    /// <summary>Returns why the configuration would fail at the next start; null if it would not. Must not wait.</summary>
-    public Func<string?> FindStartFault { get; init; } = () => null;
+    /// <summary>Finds out whether the next start would fail; null for a node without a configuration.</summary>
+    public ConfigurationWatch? Watch { get; init; }
 
     /// <summary>Adds pages for browsers in front of the HTTP API, such as the playground; null for none.</summary>
     public Action<IApplicationBuilder>? UsePages { get; init; }

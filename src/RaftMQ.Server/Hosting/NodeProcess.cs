@@ -78,10 +78,14 @@ internal static partial class NodeProcess
         host.Monitor.FindStartFault = () => guard?.StartFault ?? findOtherFault();
         var crashes = new CrashRecord(plan.DataFolder, TimeProvider.System);
         host.Monitor.CountRecentCrashes = () => crashes.RecentCount;
+        var backups = new BackupRecord(plan.DataFolder, TimeProvider.System);
+        host.Broker.OnBackupWritten = backups.OnWritten;
+        host.Monitor.FindLastBackup = () => backups.Last;
         host.Node.Guard = guard;
         Task starting = host.StartAsync(guard ?? (IFileSystem)files, stop);
         Task ending = Task.WhenAny(host.Node.Completion, stop.Requested);
         await RecordStartAsync(host.Node, crashes, ending);
+        _ = ServiceManager.NotifyWhenStartedAsync(host.Node, starting, ending);
         await ending;
         if (host.Node.Completion.IsCompleted)
         {

@@ -1,3 +1,4 @@
+using RaftMQ.Broker.Previews;
 using RaftMQ.Broker.Session;
 using RaftMQ.Broker.VirtualHosts;
 using RaftMQ.Http.Management.Definitions;
@@ -11,6 +12,19 @@ internal sealed partial class NodeStartup
     private const int MaxImports = 3;
 
     private static readonly TimeSpan VersionPollInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Whether the import runs on a copy of the state, and nothing is logged.</summary>
+    private bool IsCheck { get; init; }
+
+    /// <summary>Runs the import of a start on a copy of the state.</summary>
+    /// <exception cref="CommandFailedException">The definitions would end that start.</exception>
+    /// <exception cref="OperationCanceledException">The cluster was not available.</exception>
+    public static async Task CheckDefinitionsAsync(NodePlan next, MessageBroker broker, CancellationToken cancellation)
+    {
+        using var check = new NodeStartup(next, NullLogger.Instance) { IsCheck = true };
+        (BrokerSession session, _) = await check.RetryAsync(() => broker.BeginSetupAsync(cancellation), cancellation);
+        await Preview.OfAsync(session, copy => check.ImportAllAsync(copy, cancellation));
+    }
 
     private async Task ImportAllAsync(BrokerSession session, CancellationToken cancellation)
     {
@@ -45,6 +59,11 @@ internal sealed partial class NodeStartup
             }
 
             await ImportAsync(session, file, changes, cancellation);
+        }
+
+        if (IsCheck)
+        {
+            return;
         }
 
         // During a rolling upgrade, the node serves its clients while the record waits for the last node.
@@ -143,9 +162,8 @@ internal sealed partial class NodeStartup
                 ? $"correct the file, or set {Setting.VariableOf(StartDefinitions.SkipKey)}=true to leave out what RaftMQ does "
                     + "not support"
                 : "correct the file";
-            throw new CommandFailedException(
-                ExitCode.Configuration,
-                $"the definitions in {file} are refused for the reasons above, and none of them is imported; {advice}");
+            string why = IsCheck ? $"({report.Problems[0].Line})" : "for the reasons above, and none of them is imported";
+            throw new CommandFailedException(ExitCode.Configuration, $"the definitions in {file} are refused {why}; {advice}");
         }
 
         string counts = string.Join(", ", report.Counts.Where(kind => kind.Value > 0).Select(kind => $"{kind.Key} {kind.Value}"));

@@ -20,7 +20,7 @@ internal sealed partial class StatusSocket : IDisposable
 
     /// <summary>Opens the socket. A failure is only a warning, because the node serves its clients without it.</summary>
     /// <returns>Null if the socket cannot be opened.</returns>
-    public static StatusSocket? Open(string path, Func<LocalStatus> status, ILogger logger)
+    public static StatusSocket? Open(string path, Func<Task<LocalStatus>> status, ILogger logger)
     {
         var opened = new StatusSocket();
         try
@@ -87,7 +87,7 @@ internal sealed partial class StatusSocket : IDisposable
         }
     }
 
-    private async Task RespondToAllAsync(Func<LocalStatus> status)
+    private async Task RespondToAllAsync(Func<Task<LocalStatus>> status)
     {
         while (!_socket.SafeHandle.IsClosed)
         {
@@ -95,7 +95,8 @@ internal sealed partial class StatusSocket : IDisposable
             {
                 // The response is smaller than the buffer of a socket, so a caller that does not read blocks nobody.
                 using Socket caller = await _socket.AcceptAsync();
-                await caller.SendAsync(JsonSerializer.SerializeToUtf8Bytes(status(), LocalStatusJson.Default.LocalStatus));
+                LocalStatus now = await status();
+                await caller.SendAsync(JsonSerializer.SerializeToUtf8Bytes(now, LocalStatusJson.Default.LocalStatus));
             }
             catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
             {
@@ -118,13 +119,19 @@ internal sealed partial class StatusSocket : IDisposable
 internal sealed record LocalStatus(
     string Version, string? WhyNotReady, bool IsFull, bool IsClusterFull, LocalListener[] Listeners, ClusterReport Cluster)
 {
-    public static LocalStatus Of(NodeMonitor monitor, IEnumerable<Listener> listeners) => new(
+    /// <summary>Whether the cluster can do without this node now.</summary>
+    public bool MayStop { get; init; }
+
+    public static async Task<LocalStatus> OfAsync(NodeMonitor monitor, IEnumerable<Listener> listeners) => new(
         ProgramVersion.Number,
         monitor.WhyNotReady() is { } problem ? problem.What ?? problem.Reason.Title : null,
         monitor.Space.IsFull,
         monitor.Space.IsClusterFull,
         [.. listeners.Select(each => new LocalListener(each.Scheme, $"{each.Address.Address}", each.Address.Port))],
-        monitor.Cluster);
+        monitor.Cluster)
+    {
+        MayStop = await monitor.MayStopAsync(),
+    };
 }
 
 /// <summary>A port for clients.</summary>

@@ -20,10 +20,7 @@ internal sealed class NodeCertificates : IAsyncDisposable
     /// <exception cref="CommandFailedException">A folder cannot be used.</exception>
     public NodeCertificates(string folder, string? publicFolder, ILogger logger)
     {
-        _node = Explained(folder, () => new TlsFolder(folder, isNode: true, TimeProvider.System, logger));
-        _public = publicFolder is null ? null
-            : Explained(publicFolder, () => new TlsFolder(publicFolder, isNode: false, TimeProvider.System, logger));
-        AdminPasswordHash = Explained(folder, () => ReadAdminHash(folder));
+        (_node, _public, AdminPasswordHash) = Load(folder, publicFolder, logger);
         MetricTable.CertificateDaysLeft.Observe(_meter, () => DaysLeft);
         _polling = PollAsync();
     }
@@ -41,6 +38,19 @@ internal sealed class NodeCertificates : IAsyncDisposable
 
     /// <inheritdoc cref="TlsFolder.Fault"/>
     public string? Fault => _node.Fault ?? _public?.Fault;
+
+    /// <summary>Reads and checks the folders once.</summary>
+    /// <exception cref="CommandFailedException">A folder cannot be used.</exception>
+    public static (TlsFolder Node, TlsFolder? Public, string? AdminHash) Load(
+        string folder, string? publicFolder, ILogger logger) => (
+        Explained(folder, () => new TlsFolder(folder, isNode: true, TimeProvider.System, logger)),
+        publicFolder is null ? null
+            : Explained(publicFolder, () => new TlsFolder(publicFolder, isNode: false, TimeProvider.System, logger)),
+        Explained(folder, () => ReadAdminHash(folder)));
+
+    /// <summary>Whether a certificate that clients get is valid for a host name or an IP address.</summary>
+    public bool Names(string host) =>
+        Node.Own.TargetCertificate.MatchesHostname(host) || Public?.Own.TargetCertificate.MatchesHostname(host) == true;
 
     /// <summary>Returns the certificates for a new connection between nodes.</summary>
     public PeerCertificates ForPeers()

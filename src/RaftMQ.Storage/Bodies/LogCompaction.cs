@@ -16,6 +16,13 @@ public sealed class LogCompaction(
 
     private IEnumerator<int>? _steps;
     private BodyFileWriter? _writer;
+    private ExactBodies? _exact;
+
+    /// <summary>Whether the running compaction may clear all bytes that are not in <see cref="_exact"/>.</summary>
+    private bool _cleans;
+
+    /// <summary>During an erasure, the body files up to this entry have no bytes but those of live messages.</summary>
+    private LogIndex _cleanUpTo;
 
     public bool IsRunning => _steps is not null;
 
@@ -34,6 +41,25 @@ public sealed class LogCompaction(
     /// </summary>
     public LogIndex Boundary { get; set; }
 
+    /// <summary>
+    /// Whether the erasure has copied all body files that it must. Segments that are still a part of the log do not count.
+    /// </summary>
+    public bool AreFilesClean => _cleans && NextToClean() is null;
+
+    /// <summary>
+    /// Begins or ends an erasure (src/RaftMQ.Storage/README.md#erasure). Once the snapshot of the list is the oldest, or is
+    /// deleted, each compaction also copies every body file without the bytes between its messages.
+    /// </summary>
+    /// <param name="exact">Null ends the erasure.</param>
+    /// <exception cref="StorageFailedException">The disk failed.</exception>
+    public void Erase(ExactBodies? exact)
+    {
+        End();
+        _exact = exact;
+        _cleans = false;
+        _cleanUpTo = LogIndex.Zero;
+    }
+
     /// <summary>Begins a compaction. An unfinished compaction is cancelled.</summary>
     /// <param name="upTo">The last entry of the oldest snapshot.</param>
     /// <param name="live">The bodies that the oldest snapshot needs.</param>
@@ -41,6 +67,7 @@ public sealed class LogCompaction(
     public void Begin(LogIndex upTo, LiveBodies live) => ReportDiskErrors(() =>
     {
         CancelWriting();
+        _cleans = upTo >= _exact?.UpTo;
         _steps = Steps(upTo, live).GetEnumerator();
     });
 
@@ -101,7 +128,7 @@ public sealed class LogCompaction(
             yield return 0;
         }
 
-        foreach (int step in RemoveDeadFiles(live).Concat(MergeSparseFiles(live)))
+        foreach (int step in RemoveDeadFiles(live).Concat(MergeSparseFiles(live)).Concat(CleanFiles(live)))
         {
             yield return step;
         }
@@ -170,6 +197,27 @@ public sealed class LogCompaction(
         }
     }
 
+    private BodyFile? NextToClean() => bodies.Files.FirstOrDefault(file => file.Last > _cleanUpTo && file.First <= _exact!.UpTo);
+
+    private IEnumerable<int> CleanFiles(LiveBodies live)
+    {
+        while (_cleans && NextToClean() is { } file && file.Last < log.FirstIndex)
+        {
+            foreach (bool hasSpace in Copy(file.First, file.Last, live, bodies.ReadParts, sizes.SegmentBytes))
+            {
+                if (!hasSpace)
+                {
+                    yield break;
+                }
+
+                yield return 0;
+            }
+
+            files.SyncFolder();
+            _cleanUpTo = file.Last;
+        }
+    }
+
     /// <summary>
     /// Copies the live parts of a range of entries to a new body file. Yields true after each step. Yields false if the disk is
     /// full; then no file is left behind.
@@ -207,7 +255,7 @@ public sealed class LogCompaction(
     {
         foreach ((EntryPart part, ReadOnlyMemory<byte> bytes) in parts)
         {
-            _writer!.Add(part, bytes.Span);
+            _writer!.Add(part, (_cleans ? _exact!.Clean(part, bytes) : bytes).Span);
             CopiedBytes += part.Length;
         }
 

@@ -129,6 +129,18 @@ public sealed record FolderInspection
         };
     }
 
+    /// <summary>The cluster version at the end of the log; null if the log has none. Message bodies are not read.</summary>
+    /// <remarks>The node may be running. A file that it deletes meanwhile causes an <see cref="IOException"/>.</remarks>
+    /// <exception cref="StorageRefusedException">A file has a newer format.</exception>
+    public static int? ReadClusterVersion(IFileSystem files, WalOptions options)
+    {
+        var snapshots = new SnapshotInspection(files, null);
+        var log = new LogInspection(files, options, null, new ReadingProgress(null));
+        snapshots.Read();
+        log.ReadHeaders();
+        return log.Run(snapshots.Oldest).Membership?.Version;
+    }
+
     private static bool IsOther(string name) =>
         name is not (IdentityFile.Name or DataFolder.DiscardMark or InstallFiles.Mark)
         && !SegmentName.IsSegment(name)
@@ -144,6 +156,7 @@ public sealed record FolderInspection
         {
             _ when DataFolder.IsAside(name) => FileUse.SetAside,
             DataFolder.CrashesName => FileUse.Crashes,
+            DataFolder.LastBackupName => FileUse.LastBackup,
             ReserveFile.Name => FileUse.Reserve,
             _ when SpareSegments.IsSpare(name) => FileUse.Spare,
             _ => isUnfinished ? FileUse.Temporary : FileUse.Unknown,

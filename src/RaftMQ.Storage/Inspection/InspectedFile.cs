@@ -12,6 +12,9 @@ public enum FileUse
     /// <summary>The dates of the node's latest crashes.</summary>
     Crashes,
 
+    /// <summary>The date of the node's last backup.</summary>
+    LastBackup,
+
     /// <summary>An unfinished file, deleted at the next start.</summary>
     Temporary,
 

@@ -15,6 +15,9 @@ public sealed class LogWriter : IDisposable
     /// </summary>
     public const int SparesForSnapshot = 1;
 
+    /// <summary>The spare segments that <see cref="TryEndSegment"/> needs: one to use, and one for the next start.</summary>
+    public const int SparesForNewSegment = 2;
+
     /// <summary>The most that one write adds to the log besides its entries.</summary>
     public const int MaxPaddingBytes = Page.Bytes;
 
@@ -169,6 +172,29 @@ public sealed class LogWriter : IDisposable
             Segment.Add(new RecordHeader { Type = RecordType.SyncedMark, CommitHint = CommitHint.Value }, default);
             EndUnit(Segment);
             _hasSyncMark = true;
+            return true;
+        }
+        catch (IOException e)
+        {
+            throw Failed(e);
+        }
+    }
+
+    /// <summary>Continues in a new segment, so that the current one can be deleted.</summary>
+    /// <param name="number">Nothing happens unless this is the current segment, and two spare segments are ready.</param>
+    /// <returns>Whether a new segment has begun.</returns>
+    /// <exception cref="StorageFailedException">A write or sync failed. The log must not be used again.</exception>
+    public bool TryEndSegment(int number)
+    {
+        RequireUsable();
+        if (Segment.Number != number || SpareCount < SparesForNewSegment)
+        {
+            return false;
+        }
+
+        try
+        {
+            BeginSegment();
             return true;
         }
         catch (IOException e)

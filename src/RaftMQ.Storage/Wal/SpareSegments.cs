@@ -49,6 +49,20 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
         }
     }
 
+    /// <summary>Whether freed files may become segments. Such a file keeps old data until the log overwrites it.</summary>
+    public bool Reuses
+    {
+        get;
+        set
+        {
+            field = value;
+            while (!value && _freed.TryPop(out string? name))
+            {
+                files.Delete(name);
+            }
+        }
+    } = true;
+
     /// <summary>The number of segments that are ready or in preparation.</summary>
     public int Allocated => _ready.Count + (_preparing is null ? 0 : 1);
 
@@ -182,7 +196,8 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     /// Whether this many freed files may be kept. Larger snapshots are further apart (src/RaftMQ.Storage/README.md#snapshots), so
     /// they raise the limit.
     /// </summary>
-    private bool MayKeep(int count) => HasReserve && count <= UsualMaxFreed + (2 * SnapshotBytes / options.SegmentBytes)
+    private bool MayKeep(int count) => Reuses && HasReserve
+        && count <= UsualMaxFreed + (2 * SnapshotBytes / options.SegmentBytes)
         && files.FreeBytes - SnapshotBytes >= (long)FreeSpaceFactor * count * options.SegmentBytes;
 
     private bool TryReuse()

@@ -67,6 +67,48 @@ public sealed partial class WriteAheadLog
         }
     }
 
+    /// <summary>The numbers of the oldest and of the current segment.</summary>
+    public (int First, int Last) SegmentNumbers => (Segments.First, Segments.Last);
+
+    /// <summary>Deletes the files that wait for reuse, and keeps no more until <see cref="ResumeReuse"/>.</summary>
+    /// <returns>The number of the first segment that will have no data from before this call.</returns>
+    /// <exception cref="StorageFailedException">The disk failed. The log must not be used again.</exception>
+    public int StopReuse()
+    {
+        RequireUsable();
+        try
+        {
+            _spares.Reuses = false;
+            return Segments.Last + _spares.Ready + 1;
+        }
+        catch (IOException e)
+        {
+            throw Failed(e);
+        }
+    }
+
+    public void ResumeReuse() => _spares.Reuses = true;
+
+    /// <summary>Prepares the spare segments for <see cref="LogWriter.TryEndSegment"/>, unless the disk is full.</summary>
+    /// <exception cref="StorageFailedException">The disk failed. The log must not be used again.</exception>
+    public bool TryPrepareNewSegment()
+    {
+        if (Space != WalSpace.Ample || (_spares.Ready < LogWriter.SparesForNewSegment && FreeSegments == 0))
+        {
+            return false;
+        }
+
+        try
+        {
+            RequireSpares(LogWriter.SparesForNewSegment);
+            return true;
+        }
+        catch (DiskFullException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Deletes one file that waits for reuse, if there are too many or if the log is idle.</summary>
     /// <exception cref="StorageFailedException">The disk failed. The log must not be used again.</exception>
     public void TrimSpares(bool isIdle)

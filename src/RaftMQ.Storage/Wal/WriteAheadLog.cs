@@ -58,6 +58,8 @@ public sealed partial class WriteAheadLog : IDisposable
     /// </summary>
     public bool HasRoomForCleanup => _bytesLeft >= _options.SegmentBytes / 8;
 
+    public int SegmentBytes => _options.SegmentBytes;
+
     /// <summary>
     /// The number of record bytes that are guaranteed to fit without using the reserve: half of the free space, plus half of a
     /// spare segment. Only half is counted, because a record that does not fit into a segment leaves the rest of that segment

@@ -242,7 +242,7 @@ internal sealed class Comparison
             Lines(engine.TrashedMessages(each.Id).Select(message => message.Stored.Position)),
             Lines(each.Bindings.Select(Describe)))),
         Model.Trash.Entries.Select(each => (
-            each.Id, each.Cause, each.Source.Name, each.State, each.IsOpen, each.Lost, each.Restored,
+            each.Id, each.Cause, each.Name, each.State, each.IsOpen, each.Lost, each.Restored,
             Lines(each.Messages.Select(message => message.Position).Order()),
             Lines(each.Bindings.Select(Describe)))));
 

@@ -225,7 +225,12 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
         ModelTrashEntry entry = model.Trash.Entries.FindLast(each => each.Messages.Count > 0 && !random.OneIn(3))
             ?? random.Pick(model.Trash.Entries);
-        QueueName source = random.OneIn(30) ? queue : entry.Source.Name;
+        QueueName source = random.OneIn(30) ? queue : entry.Name;
+        if (entry.DeletedHost is not null && random.OneIn(2))
+        {
+            return new CreateVirtualHost(new Utf8Text(source.Utf8));
+        }
+
         return random.Next(12) switch
         {
             0 => random.OneIn(5) ? EraseTrash.AllOf(queue.VirtualHost) : new EraseTrash(entry.Id, source) { IfEmpty = true },

@@ -20,7 +20,7 @@ public sealed class ScratchEngineTests
     [Sampled]
     public void In_random_states_the_preview_equals_the_effect_and_leaves_the_engine_alone()
     {
-        (long dropped, long deadLettered) = (0, 0);
+        (long dropped, long deadLettered, long permanent, long erased) = (0, 0, 0, 0);
         foreach (int number in Enumerable.Range(0, Effort.Of(quick: 30, gate: 40, full: 1_000)))
         {
             var history = new HistoryCheck((number % 2 * RandomHistory.FirstSeedWithMqtt / 3 * 3) + (3 * number) + 2);
@@ -31,10 +31,15 @@ public sealed class ScratchEngineTests
                 Effects effects = CompareWithEffect(new Leader(history.Log.Take(random.Next(history.Log.Count))), random);
                 dropped += effects.Queues.Sum(queue => queue.Dropped);
                 deadLettered += effects.Queues.Sum(queue => queue.DeadLettered);
+                permanent += effects.Queues.Sum(queue => queue.Permanent);
+                erased += effects.ErasedTrash.Count;
             }
         }
 
-        Math.Min(dropped, deadLettered).ShouldBePositive();
+        (dropped - permanent).ShouldBePositive();
+        deadLettered.ShouldBePositive();
+        permanent.ShouldBePositive();
+        erased.ShouldBePositive();
     }
 
     [Fact]
@@ -74,6 +79,7 @@ public sealed class ScratchEngineTests
     public void A_long_queue_costs_the_copy_no_memory_also_if_the_change_drops_its_messages()
     {
         Leader leader = WithBacklog(Evicting, 200_000);
+        leader.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.TrashMs, 0)));
         using EngineSnapshot snapshot = leader.Engine.Capture();
         ScratchEngine.BytesOfCopy(snapshot).ShouldBeLessThan(100_000);
 
@@ -82,6 +88,42 @@ public sealed class ScratchEngineTests
 
         effects.Queues.ShouldHaveSingleItem().Dropped.ShouldBe(199_999);
         (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(200_000 * 8);
+    }
+
+    [Fact]
+    public void What_the_copy_moves_into_its_trash_stays_packed()
+    {
+        Leader leader = WithBacklog(Evicting, 200_000);
+        long trashBytes = 0;
+
+        Effects effects = Preview(leader, LimitOf(Jobs, 1), read: copy => trashBytes = copy.TrashUse.MemoryBytes);
+
+        (effects.Queues.Single().Dropped, effects.Queues.Single().Permanent).ShouldBe((199_999, 0));
+        trashBytes.ShouldBeInRange(1, 200_000 * 16);
+    }
+
+    [Theory]
+    [InlineData(0, 50)]
+    [InlineData(2_000, 50)]
+    [InlineData(1_000_000, 0)]
+    public void A_purge_is_permanent_if_the_trash_has_no_room_for_it(long roomBytes, long permanent)
+    {
+        Leader leader = WithBacklog(Evicting, 50);
+        leader.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxTrashBytes, roomBytes)));
+
+        Preview(leader, new PurgeQueue(Jobs)).Queues.ShouldHaveSingleItem().Permanent.ShouldBe(permanent);
+    }
+
+    [Fact]
+    public void A_preview_names_a_limit_that_refuses_publishers_and_a_time_to_live_that_messages_exceed()
+    {
+        Leader leader = WithBacklog(QueueSettings.Default, 50);
+        var shorter = new ChangeQueue(Jobs, new SettingChanges().Set(QueueSetting.TimeToLiveMs, 1_000));
+
+        Preview(leader, LimitOf(Jobs, 50)).Queues.Single().RefusesPublishes.ShouldBeTrue();
+        Preview(leader, LimitOf(Jobs, 51)).Queues.Single().RefusesPublishes.ShouldBeFalse();
+        Preview(leader, shorter, laterMs: 5_000).Queues.Single().OverdueWaitMs.ShouldBe(5_000);
+        Preview(leader, shorter, laterMs: 500).Queues.Single().OverdueWaitMs.ShouldBeNull();
     }
 
     private static Effects CompareWithEffect(Leader leader, Random random)
@@ -93,6 +135,7 @@ public sealed class ScratchEngineTests
         IOperation change = RandomChange(engine, random);
         (ulong hash, MessageCounts totals) = (engine.StateHash, engine.Totals());
         (QueueInfo[] queues, BindingInfo[] bindings) = ([.. engine.Queues()], [.. engine.Bindings()]);
+        Dictionary<uint, long> trash = KeptIn(engine);
 
         Effects effects = Preview(leader, change);
         engine.ComputeStateHash().ShouldBe(hash);
@@ -105,6 +148,12 @@ public sealed class ScratchEngineTests
         listed.Where(each => each.After is null).Select(each => each.Subject.Id)
             .ShouldBe(queues.Select(queue => queue.Id).Except(engine.Queues().Select(queue => queue.Id)), ignoreOrder: true);
         effects.Bindings.Select(each => each.Subject).ShouldBe(bindings.Except(engine.Bindings()), ignoreOrder: true);
+        Dictionary<uint, long> trashNow = KeptIn(engine);
+        effects.ErasedTrash.ShouldAllBe(each => trash.ContainsKey(each.Id) && !trashNow.ContainsKey(each.Id));
+        effects.ErasedTrash.Sum(each => each.Messages)
+            .ShouldBe(trash.Where(each => !trashNow.ContainsKey(each.Key)).Sum(each => each.Value));
+        effects.Queues.Sum(each => each.Dropped - each.Permanent)
+            .ShouldBe(trashNow.Sum(each => each.Value - trash.GetValueOrDefault(each.Key)));
         foreach (QueueInfo now in engine.Queues())
         {
             // A dead letter may create the queue of the retained messages.
@@ -121,13 +170,17 @@ public sealed class ScratchEngineTests
             left.Departed - left.Accepted - left[Departure.DeadLettered] - left[Departure.Moved];
     }
 
+    /// <summary>The number of messages in each entry of the trash.</summary>
+    private static Dictionary<uint, long> KeptIn(QueueEngine engine) => engine.State.Trash.InOrder
+        .Where(entry => entry.Queue is not null).ToDictionary(entry => entry.Id, entry => entry.Queue!.Messages.Count);
+
     private static IOperation RandomChange(QueueEngine engine, Random random)
     {
         QueueName queue = engine.Queues().Where(each => each.Owner == 0).MaxBy(each => each.Ready + random.Next(3))?.Name ?? Jobs;
         SettingChanges small = new SettingChanges().Set(QueueSetting.MaxMessages, random.Next(2))
             .Set(QueueSetting.Overflow, (long)QueueOverflow.DropOldest);
         QueueName other = engine.QueueNames().FirstOrDefault(each => each != queue, Jobs);
-        return random.Next(8) switch
+        return random.Next(13) switch
         {
             0 => new DeleteQueue(queue),
             1 => new PurgeQueue(queue) { IncludesParked = true },
@@ -135,6 +188,9 @@ public sealed class ScratchEngineTests
             3 => new DeleteExchange(0, Utf8Text.Of("x")) { DeletesMessages = true },
             4 => new SetPolicy(new Policy(0, Utf8Text.Of("all"), default, 99, PolicyScope.Queues).Define(small, out _)!),
             5 => new ChangeQueue(queue, small),
+            6 => new DeleteQueue(queue) { IsPermanent = true },
+            7 => new ChangeLimits(new LimitChanges().Set(EngineLimit.TrashMs, random.Next(2))),
+            8 => new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxTrashBytes, random.Next(10_000))),
             _ => new ChangeQueue(queue, small.SetDeadLetters(DeadLetterTarget.Queue($"{other}"))),
         };
     }
@@ -142,13 +198,14 @@ public sealed class ScratchEngineTests
     private static ChangeQueue LimitOf(QueueName queue, long messages) =>
         new(queue, new SettingChanges().Set(QueueSetting.MaxMessages, messages));
 
-    private static Effects Preview(Leader leader, IOperation change, long laterMs = 0)
+    private static Effects Preview(Leader leader, IOperation change, long laterMs = 0, Action<QueueEngine>? read = null)
     {
         using EngineSnapshot snapshot = leader.Engine.Capture();
         var scratch = new ScratchEngine(snapshot, leader.NowMs + laterMs);
         Finish();
         scratch.Apply(Request.Encode(change));
         Finish();
+        read?.Invoke(scratch.Engine);
         return scratch.Effects();
 
         void Finish()

@@ -51,7 +51,7 @@ public sealed class TrashingTests
     }
 
     [Fact]
-    public void The_virtual_host_that_uses_most_loses_its_oldest_entry()
+    public void The_virtual_host_that_uses_most_loses_the_oldest_of_its_equal_entries()
     {
         Limit(EngineLimit.MaxTrashBytes, 30_000);
         QueueName ofOther = QueueName.Of("orders", _engine.Do(new CreateVirtualHost(Utf8Text.Of("other"))).Declared.Id);
@@ -68,6 +68,41 @@ public sealed class TrashingTests
         newestFirst.ShouldBeInOrder();
         (newestFirst[0], newestFirst[^1]).ShouldBe((TrashState.Kept, TrashState.Evicted));
         _engine.Engine.TrashUse.DiskBytes.ShouldBeInRange(20_000, 30_000);
+    }
+
+    [Theory]
+    [InlineData(EngineLimit.MaxTrashBytes)]
+    [InlineData(EngineLimit.MaxMemoryBytes)]
+    public void Small_entries_outlive_a_large_one_that_is_in_the_way(EngineLimit limit)
+    {
+        _engine.Declare("orders");
+        Array.ForEach([1, 2, 1_000, 3], messages => FillAndPurge(Orders, messages));
+        TrashUse use = _engine.Engine.TrashUse;
+
+        Limit(limit, limit == EngineLimit.MaxTrashBytes ? use.DiskBytes / 2 : _engine.Engine.MemoryBytes + use.MemoryBytes);
+        _engine.Wait(1);
+
+        Entries.Select(entry => (entry.Messages, entry.Lost)).ShouldBe([(3, 0), (0, 1_000), (2, 0), (1, 0)]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_permanent_removal_erases_the_earlier_entries_of_its_queue_only(bool deletes)
+    {
+        QueueName other = QueueName.Of("other");
+        _engine.Declare("other");
+        _engine.Declare("orders");
+        FillAndPurge(other, 1);
+        Fill(Orders, 2);
+        _engine.Do(new DeleteQueue(Orders));
+        _engine.Declare("orders");
+        FillAndPurge(Orders, 3);
+
+        _engine.Do<IOperation>(
+            deletes ? new DeleteQueue(Orders) { IsPermanent = true } : new PurgeQueue(Orders) { IsPermanent = true });
+
+        Entries.ShouldHaveSingleItem().Removal.Queue.ShouldBe(other);
     }
 
     [Fact]

@@ -89,14 +89,15 @@ public sealed class DiskBudgetTests
         long freeBytes = inputs.OfType<DiskSpaceInput>().Last().FreeBytes;
         disk.CapacityBytes = disk.UsedBytes + files.FreeBytes - 1;
         worker.WorkInBackground(isTick: true, inputs);
-        inputs.OfType<DiskSpaceInput>().Select(input => input with { UnusedBytes = null, Headroom = default }).Last()
+        inputs.OfType<DiskSpaceInput>()
+            .Select(input => input with { UnusedBytes = null, Headroom = default, SegmentBytes = 0 }).Last()
             .ShouldBe(new DiskSpaceInput(WalSpace.Ample, freeBytes, BudgetBytes: null), "free space is counted in segments");
     }
 
     [SlowFact]
     public void A_folder_above_a_lowered_budget_is_freed_by_consuming()
     {
-        const int Messages = 8_000;
+        const int Messages = 24_000;
         var cluster = new TestCluster(seed: 12, nodes: 1);
         TestNode node = cluster.StartAndElect();
         cluster.Do(1, CreateOrders);

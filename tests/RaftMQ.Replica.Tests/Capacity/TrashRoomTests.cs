@@ -36,6 +36,7 @@ public sealed class TrashRoomTests
         Publish(cluster, 200);
         Purge(cluster);
         small.Replica.Machine.TrashUse.Messages.ShouldBe(200);
+        long trashBytes = small.Replica.Machine.TrashUse.DiskBytes;
 
         for (int published = 0; small.Replica.Machine.TrashUse.Messages > 0; published += 10)
         {
@@ -44,7 +45,8 @@ public sealed class TrashRoomTests
             Publish(cluster, 10);
         }
 
-        small.Disk.UsedBytes.ShouldBeLessThan(small.Disk.CapacityBytes * 4 / 5);
+        // The trash may use half of the free space.
+        small.Disk.FreeBytes.ShouldBeInRange(2 * trashBytes, 3 * trashBytes);
     }
 
     [SlowFact]

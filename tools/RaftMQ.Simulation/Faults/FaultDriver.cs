@@ -54,6 +54,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         ConsumerFaults.Plan(cluster, plan, events);
         MembershipChanges.Plan(cluster, plan, events);
         Upgrades.Plan(cluster, plan, events);
+        Erasures.Plan(cluster, plan, events);
     }
 
     /// <summary>Ends the fault phase. Planned faults that have not started are skipped.</summary>

@@ -140,9 +140,13 @@ internal sealed class ModelExchanges(ModelEngine engine)
         if (refusal == Refusal.None)
         {
             int queues = engine.Queues.Count(queue => queue.Name.VirtualHost == host.Id && !queue.Name.IsOfExchange);
+            if (!host.IsDeleted)
+            {
+                engine.Trash.OnDeleting(host);
+            }
+
             VirtualHosts[VirtualHosts.IndexOf(host)] = host with { IsDeleted = true };
             engine.Recipients.RemovePermissionsIn(host.Id);
-            engine.Trash.Do(EraseTrash.AllOf(host.Id));
             RemoveContents(host.Id, engine.Limits.WorkPerRequest);
             return new RequestResult { VirtualHostDeleted = new(host.Id, queues) };
         }
@@ -176,6 +180,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             else
             {
                 engine.Record("ends a virtual host");
+                engine.Trash.OnEnded(host);
                 VirtualHosts.RemoveAll(each => each.Id == host);
             }
         }
@@ -237,6 +242,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             : exchange.IsPredefined ? Refusal.Reserved
             : delete.IfUnused && BindingsFrom(exchange).Any() ? Refusal.InUse
             : Refusal.None;
+        uint nextEntry = engine.Trash.NextId;
         if (refusal == Refusal.None && engine.Find(exchange!.DelayQueue) is { Messages.Count: > 0 } delayQueue)
         {
             engine.Record(delete.DeletesMessages ? "deletes waiting messages" : "leaves waiting messages");
@@ -246,9 +252,13 @@ internal sealed class ModelExchanges(ModelEngine engine)
             }
         }
 
-        return refusal == Refusal.None
-            ? new RequestResult { ExchangeDeleted = new(Delete(exchange!)) }
-            : new RequestResult { Refusal = refusal };
+        if (refusal != Refusal.None)
+        {
+            return new RequestResult { Refusal = refusal };
+        }
+
+        engine.Trash.OnDeleted(exchange!, nextEntry);
+        return new RequestResult { ExchangeDeleted = new(Delete(exchange!)) };
     }
 
     public RequestResult Do(Bind bind)

@@ -132,6 +132,11 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
 
         ulong below = purge.Below == 0 ? queue!.NextSequence : purge.Below;
+        if (purge is { IsPermanent: true, Below: 0 })
+        {
+            engine.Trash.EraseEarlier(queue!.Name);
+        }
+
         (int count, bool isMoreLeft) = queue!.Purge(below, purge.IncludesParked, purge.IsPermanent);
         engine.MarkChanged(queue);
         return new RequestResult { Purged = new(queue.Id, count, isMoreLeft ? below : 0) };

@@ -16,7 +16,12 @@ internal sealed class ModelRestore(ModelEngine engine, RestoreTrash restore, Mod
 
     public static RequestResult Do(ModelEngine engine, RestoreTrash restore)
     {
-        ModelTrashEntry? entry = engine.Trash.Entries.Find(each => each.Id == restore.Id && each.Source.Name == restore.Source);
+        ModelTrashEntry? entry = engine.Trash.Entries.Find(each => each.Id == restore.Id && each.Name == restore.Source);
+        if (entry is { State: TrashState.Kept, DeletedHost: not null })
+        {
+            return engine.Trash.GiveToSuccessor(entry, restore);
+        }
+
         (QueueName name, uint host) = (restore.TargetName, restore.Source.VirtualHost);
         bool isOwnRetained = name == restore.Source && name == MqttQueues.RetainedOf(host);
         ModelQueue? target = engine.Find(name) ?? (isOwnRetained ? engine.Retained.RouteOf(host, bodyLength: 1)[0] : null);
@@ -176,7 +181,7 @@ internal sealed class ModelRestore(ModelEngine engine, RestoreTrash restore, Mod
     private void KeepOffset(ulong sequence)
     {
         if (entry.IsOfWholeQueue && entry.Source.Layers.Declaration.Type == QueueType.Stream
-            && target is { Settings.IsStream: true, Messages: [] } && target.Name == entry.Source.Name)
+            && target is { Settings.IsStream: true, Messages: [] } && target.Name == entry.Name)
         {
             target.NextSequence = Math.Max(target.NextSequence, sequence);
         }

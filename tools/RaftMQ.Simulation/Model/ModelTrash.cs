@@ -12,6 +12,12 @@ namespace RaftMQ.Simulation.Model;
 /// <param name="Below">The bound of a purge; otherwise 0.</param>
 internal sealed record ModelTrashEntry(uint Id, TrashCause Cause, ModelQueue Source, long AtMs, ulong Below)
 {
+    /// <summary>The name of the source. Its virtual host changes when a deleted virtual host is restored.</summary>
+    public QueueName Name { get; set; } = Source.Name;
+
+    /// <summary>See <see cref="Removal.DeletedHost"/>.</summary>
+    public uint? DeletedHost => Cause == TrashCause.VirtualHostDeleted && Source.Id == 0 ? (uint)Below : null;
+
     public TrashState State { get; set; }
 
     public bool IsOpen { get; set; } = true;
@@ -27,9 +33,10 @@ internal sealed record ModelTrashEntry(uint Id, TrashCause Cause, ModelQueue Sou
     /// <summary>The next sequence number of the source when the entry was opened.</summary>
     public ulong NextSequence { get; } = Source.NextSequence;
 
-    public bool IsOfWholeQueue => Cause is TrashCause.QueueDeleted or TrashCause.QueueExpired or TrashCause.QueueEnded;
+    public bool IsOfWholeQueue =>
+        Cause is TrashCause.QueueDeleted or TrashCause.QueueExpired or TrashCause.QueueEnded or TrashCause.VirtualHostDeleted;
 
-    public bool IsRoutine => Cause >= TrashCause.Undeliverable;
+    public bool IsRoutine => Cause is TrashCause.Undeliverable or TrashCause.QueueEnded or TrashCause.Refused;
 }
 
 /// <summary>The trash. The model counts no memory and no disk space, so the engine tells it which entries find no room.</summary>
@@ -39,6 +46,8 @@ internal sealed class ModelTrash(ModelEngine engine)
 
     /// <summary>The oldest first.</summary>
     public List<ModelTrashEntry> Entries { get; } = [];
+
+    public uint NextId => _lastId + 1;
 
     public static object LimitsOf(QueueSettings settings) => (
         settings.MaxMessages, settings.MaxBytes, settings.MaxParked, settings.IsStream ? settings.TimeToLiveMs : null,
@@ -58,7 +67,15 @@ internal sealed class ModelTrash(ModelEngine engine)
         Entries.FindAll(each => each is { IsOpen: true, IsRoutine: true } && each.Source == queue).ForEach(Close);
         Close(FindOpen(queue));
         bool isDeclared = queue is { Role: QueueRole.Ordinary, Name.IsOfExchange: false };
-        ModelTrashEntry? entry = isPermanent || (!isDeclared && queue.Messages.Count == 0) ? null : OpenIfTaken(queue, cause);
+        if (isPermanent)
+        {
+            EraseEarlier(queue.Name);
+        }
+
+        bool goesWithHost = !engine.Exchanges.HasVirtualHost(queue.Name.VirtualHost);
+        bool needsEntry = queue.Messages.Count > 0 || (isDeclared && (!goesWithHost || queue.Settings.IsStream));
+        ModelTrashEntry? entry =
+            isPermanent || !needsEntry ? null : OpenIfTaken(queue, goesWithHost ? TrashCause.VirtualHostDeleted : cause);
         if (entry is { State: TrashState.Kept } && isDeclared)
         {
             entry.Bindings.AddRange(engine.Exchanges.Bindings.Where(binding =>
@@ -66,10 +83,56 @@ internal sealed class ModelTrash(ModelEngine engine)
         }
 
         bool isUnasked = queue.Role == QueueRole.SharedSubscription
-            || (queue.Role == QueueRole.Session && cause == TrashCause.QueueExpired)
+            || (queue.Role == QueueRole.Session && (cause == TrashCause.QueueExpired || goesWithHost))
             || (!queue.Name.IsOfExchange && queue.Messages.Exists(each => each.Holder is Holder.DeadLetter or Holder.Retried));
         return entry
             ?? (isUnasked && !isPermanent && queue.Messages.Count > 0 ? OpenRoutine(queue, TrashCause.QueueEnded) : null);
+    }
+
+    public void EraseEarlier(QueueName name) =>
+        Entries.RemoveAll(each => engine.Features.ErasesEarlierEntries && each.Name == name && each.DeletedHost is null);
+
+    /// <summary>Called before the virtual host is marked as deleted. The model does not keep the definitions.</summary>
+    public void OnDeleting(VirtualHostInfo host)
+    {
+        ModelTrashEntry? entry = OpenForDefinitions(TrashCause.VirtualHostDeleted, new QueueName(host.Name.Bytes), host.Id);
+        if (entry is not { State: TrashState.Kept })
+        {
+            Close(entry);
+            Do(EraseTrash.AllOf(host.Id));
+        }
+    }
+
+    public void OnEnded(uint host) => Close(Entries.Find(each => each.DeletedHost == host));
+
+    /// <param name="firstId">The id that an entry with the delayed messages of the exchange would have.</param>
+    public void OnDeleted(ModelExchange exchange, uint firstId)
+    {
+        if (NextId == firstId && exchange.Settings is not { AutoDelete: true, Durable: not true })
+        {
+            Close(OpenForDefinitions(TrashCause.QueueDeleted, exchange.DelayQueue, below: 0));
+        }
+    }
+
+    public RequestResult GiveToSuccessor(ModelTrashEntry entry, RestoreTrash restore)
+    {
+        int at = engine.Exchanges.VirtualHosts.FindIndex(host => host.Name == new Utf8Text(entry.Name.Utf8) && !host.IsDeleted);
+        if (!restore.Target.IsEmpty || at < 0)
+        {
+            return new RequestResult { Refusal = restore.Target.IsEmpty ? Refusal.NoSuchVirtualHost : Refusal.InvalidTarget };
+        }
+
+        uint successor = engine.Exchanges.VirtualHosts[at].Id;
+        foreach (ModelTrashEntry moved in OfHost(entry.DeletedHost!.Value).ToList())
+        {
+            engine.Record("gives an entry of the trash to a new virtual host");
+            moved.Name = moved.Name with { VirtualHost = successor };
+            BindingInfo[] bindings = [.. moved.Bindings.Select(each => each with { VirtualHost = successor })];
+            moved.Bindings.Clear();
+            moved.Bindings.AddRange(bindings);
+        }
+
+        return new RequestResult { Restored = new(0, IsComplete: true) };
     }
 
     /// <summary>Takes a message that the engine drops unasked.</summary>
@@ -133,12 +196,13 @@ internal sealed class ModelTrash(ModelEngine engine)
     {
         foreach (ModelTrashEntry entry in engine.EvictedTrash.SelectMany(id => Entries.FindAll(each => each.Id == id)).ToList())
         {
-            bool hasRoutine = Entries.Exists(each => each.IsRoutine);
+            // The model knows no sizes. In version 3, and among routine drops, the oldest entry of a virtual host goes first.
+            ModelTrashEntry? oldest = OfHost(entry.Name.VirtualHost)
+                .FirstOrDefault(each => each.State == TrashState.Kept && each.IsRoutine == entry.IsRoutine);
             Consensus.Invariant.Require(
-                entry == OfHost(entry.Source.Name.VirtualHost)
-                    .FirstOrDefault(each => each.State == TrashState.Kept && each.IsRoutine == hasRoutine)
+                (entry == oldest || (engine.Features.EvictsByGain && entry is { IsRoutine: false, State: TrashState.Kept }))
                     && (engine.Limits.TrashMs == 0 || MayLackRoom),
-                "the trash evicts only for a reason, routine drops first, and the oldest entry of a virtual host first");
+                "the trash evicts only for a reason, and in its order");
             engine.Record("evicts from the trash");
             if (entry.IsRoutine)
             {
@@ -147,25 +211,27 @@ internal sealed class ModelTrash(ModelEngine engine)
             }
 
             entry.State = engine.Limits.TrashMs == 0 ? TrashState.NotTaken : TrashState.Evicted;
-            entry.Lost += entry.Messages.Count;
+            entry.Lost += entry.Messages.Count + RemoveBehind(entry);
             entry.Messages.Clear();
             entry.Bindings.Clear();
             LimitNotices(entry);
         }
 
         long lifetimeMs = engine.Limits.TrashMs == 0 ? 3_600_000 : engine.Limits.TrashMs;
-        foreach (ModelTrashEntry entry in Entries.FindAll(each => each.AtMs + lifetimeMs <= engine.NowMs)
-            .Take(engine.Limits.WorkPerAdvance / 2))
+        int work = engine.Limits.WorkPerAdvance / 2;
+        for (; work > 0 && Entries.FirstOrDefault()?.AtMs + lifetimeMs <= engine.NowMs; work--)
         {
             engine.Record("ends an entry of the trash");
+            ModelTrashEntry entry = Entries[0];
             Entries.Remove(entry);
+            RemoveBehind(entry);
         }
     }
 
     public RequestResult Do(EraseTrash erase)
     {
         ModelTrashEntry[] named = erase.Id == 0 ? [.. OfHost(erase.Source.VirtualHost)]
-            : [.. Entries.Where(entry => entry.Id == erase.Id && entry.Source.Name == erase.Source)];
+            : [.. Entries.Where(entry => entry.Id == erase.Id && entry.Name == erase.Source)];
         long messages = named.Sum(entry => entry.Messages.Count);
         if ((erase.Id != 0 && named is []) || (erase.IfEmpty && messages > 0))
         {
@@ -173,16 +239,27 @@ internal sealed class ModelTrash(ModelEngine engine)
         }
 
         Entries.RemoveAll(named.Contains);
-        return new RequestResult { Erased = new(named.Length, messages) };
+        return new RequestResult { Erased = new(named.Length, messages + named.Sum(RemoveBehind)) };
     }
 
     private bool MayLackRoom => engine.HasMemoryLimit || engine.Limits.MemoryCeilingBytes < EngineLimits.Highest
         || engine.Limits.MaxTrashBytes < EngineLimits.Highest;
 
-    private IEnumerable<ModelTrashEntry> OfHost(uint host) => Entries.Where(entry => entry.Source.Name.VirtualHost == host);
+    private IEnumerable<ModelTrashEntry> OfHost(uint host) => Entries.Where(entry => entry.Name.VirtualHost == host);
 
-    private bool Takes(ModelQueue queue) => engine.Features.HasTrash && engine.Limits.TrashMs > 0
-        && engine.Exchanges.HasVirtualHost(queue.Name.VirtualHost)
+    private long RemoveBehind(ModelTrashEntry entry) =>
+        entry.DeletedHost is { } host ? Do(EraseTrash.AllOf(host)).Erased.Messages : 0;
+
+    private ModelTrashEntry? OpenForDefinitions(TrashCause cause, QueueName name, ulong below) =>
+        engine.Features.TrashesDefinitions && engine.Limits.TrashMs > 0 && engine.Exchanges.HasVirtualHost(name.VirtualHost)
+            ? Open(new ModelQueue(engine, id: 0, new DeclareQueue(name, QueueSettings.Default), owner: 0), cause, below)
+            : null;
+
+    private bool TakesHost(uint host) => engine.Features.HasTrash && engine.Limits.TrashMs > 0
+        && (engine.Exchanges.HasVirtualHost(host)
+            || Entries.Exists(each => each.DeletedHost == host && each.State == TrashState.Kept));
+
+    private bool Takes(ModelQueue queue) => TakesHost(queue.Name.VirtualHost)
         && queue is { Role: QueueRole.Ordinary or QueueRole.Retained, Owner: 0, Settings.AutoDelete: false }
         && queue.Layers.Declaration.Durable
         && !(queue.Name.IsOfExchange && new Utf8Text(queue.Name.Utf8) == MqttTopics.Exchange);
@@ -202,8 +279,7 @@ internal sealed class ModelTrash(ModelEngine engine)
 
     private ModelTrashEntry? OpenRoutine(ModelQueue queue, TrashCause cause)
     {
-        if (!engine.Features.TrashesDrops || engine.Limits.TrashMs == 0
-            || !engine.Exchanges.HasVirtualHost(queue.Name.VirtualHost) || (!engine.NextTrashRoom() && MayLackRoom))
+        if (!engine.Features.TrashesDrops || !TakesHost(queue.Name.VirtualHost) || (!engine.NextTrashRoom() && MayLackRoom))
         {
             return null;
         }
@@ -215,7 +291,7 @@ internal sealed class ModelTrash(ModelEngine engine)
     private ModelTrashEntry Open(ModelQueue queue, TrashCause cause, ulong below)
     {
         var entry = new ModelTrashEntry(++_lastId, cause, queue, engine.NowMs, below);
-        entry.State = !Takes(queue) ? TrashState.NotTaken
+        entry.State = queue.Id != 0 && !Takes(queue) ? TrashState.NotTaken
             : MayLackRoom && engine.EvictedTrash.Contains(entry.Id) ? TrashState.Evicted
             : TrashState.Kept;
         Entries.Add(entry);
@@ -225,8 +301,8 @@ internal sealed class ModelTrash(ModelEngine engine)
 
     private void LimitNotices(ModelTrashEntry added)
     {
-        ModelTrashEntry[] notices = [.. OfHost(added.Source.Name.VirtualHost).Where(entry => entry.State != TrashState.Kept)];
-        if (notices.Length > Math.Max(16, 2_048 / Entries.DistinctBy(entry => entry.Source.Name.VirtualHost).Count()))
+        ModelTrashEntry[] notices = [.. OfHost(added.Name.VirtualHost).Where(entry => entry.State != TrashState.Kept)];
+        if (notices.Length > Math.Max(16, 2_048 / Entries.DistinctBy(entry => entry.Name.VirtualHost).Count()))
         {
             Entries.Remove(notices.First(entry => entry != added));
         }

@@ -36,7 +36,7 @@ spec:
         {{- end }}
     spec:
       {{- include "raftmq.pod" . | nindent 6 }}
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: {{ add (.Values.stopWaitSeconds | default 120) 35 }}
       {{- $affinity := deepCopy (.Values.affinity | default dict) }}
       {{- if and .Values.oneNodePerMachine (not $affinity.podAntiAffinity) }}
       {{- $selector := dict "matchLabels" (include "raftmq.labels" . | fromYaml) }}
@@ -118,8 +118,12 @@ spec:
             failureThreshold: 6
           lifecycle:
             preStop:
-              sleep:
-                seconds: 5
+              # The Services need the five seconds to stop sending new connections.
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - sleep 5; rabbitmqctl await_online_quorum_plus_one --timeout {{ (.Values.stopWaitSeconds | default 120) }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - name: config

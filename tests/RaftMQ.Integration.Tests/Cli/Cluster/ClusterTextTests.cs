@@ -11,10 +11,11 @@ public sealed class ClusterTextTests
     [InlineData(2, new[] { 2, 2, 2 }, "3     follower")]
     [InlineData(2, new[] { 2, 2, 0 }, "3     voter")]
     [InlineData(1, new[] { 2, 2, 2 }, "version 2 will be activated soon: every member supports it")]
-    [InlineData(1, new[] { 2, 1, 2 }, "the upgrade to version 2 waits for node 2, whose program supports 1")]
+    [InlineData(1, new[] { 2, 1, 2 }, "the upgrade to version 2 waits for node 2, whose program or maxClusterVersion allows 1")]
     [InlineData(
         1, new[] { 1, 3, 0 },
-        "the upgrade to version 3 waits for node 1, whose program supports 1; for node 3, which has no link with node 1")]
+        "the upgrade to version 3 waits for node 1, whose program or maxClusterVersion allows 1; "
+            + "for node 3, which has no link with node 1")]
     public void The_last_line_names_the_node_that_delays_the_cluster_version(int version, int[] newest, string last)
     {
         string[] lines = ClusterText.Table(ReportOf(version, newest)).Split(Environment.NewLine);

@@ -79,6 +79,7 @@ public sealed class ContextCommandTests : IDisposable
     {
         await StoreBothAsync();
         _one.On("GET /v1/queues/jobs?vhost=shop", """{"queue":"jobs"}""");
+        _one.Fallback = _ => Task.FromResult<string?>("""{"complete":true,"changes":[]}""");
 
         (await RunAsync("queue purge jobs")).Error.ShouldContain("will be removed (context one, virtual host shop); add --yes");
     }

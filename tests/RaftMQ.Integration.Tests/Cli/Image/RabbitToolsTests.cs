@@ -84,7 +84,8 @@ public sealed class RabbitToolsTests : IDisposable
         Task<string> waiting = RunAsync(command);
 
         _socket = StatusSocket.Open(
-            _path, () => ++_questions < 2 ? _status with { WhyNotReady = "no leader" } : _status, NullLogger.Instance);
+            _path, () => Task.FromResult(++_questions < 2 ? _status with { WhyNotReady = "no leader" } : _status),
+            NullLogger.Instance);
 
         await waiting;
         _questions.ShouldBe(2);
@@ -192,7 +193,7 @@ public sealed class RabbitToolsTests : IDisposable
 
     private string PluginsFile => _path + ".plugins";
 
-    private StatusSocket? Open() => StatusSocket.Open(_path, () => _status, NullLogger.Instance);
+    private StatusSocket? Open() => StatusSocket.Open(_path, () => Task.FromResult(_status), NullLogger.Instance);
 
     private async Task<string> RunAsync(string command)
     {

@@ -85,21 +85,24 @@ public sealed class QueueCommandTests
     }
 
     [Theory]
-    [InlineData("delete", "the queue jobs and its 6 messages will be deleted")]
+    [InlineData("delete", "the queue jobs and its 6 messages will be deleted; 6 messages will be lost permanently")]
     [InlineData("purge", "3 messages of the queue jobs will be removed")]
     public async Task A_script_has_to_confirm_that_messages_are_lost(string command, string loss)
     {
         using FakeApi api = new FakeApi()
             .On("GET /v1/queues/jobs", Jobs)
             .On("DELETE /v1/queues/jobs", """{"messages":6}""")
-            .On("POST /v1/queues/jobs/purge", """{"messages":3}""");
+            .On("DELETE /v1/queues/jobs?dryRun=true", """{"complete":true,"changes":[],"final":true,"permanent":6}""")
+            .On("POST /v1/queues/jobs/purge", """{"messages":3}""")
+            .On("POST /v1/queues/jobs/purge?dryRun=true", """{"complete":true,"changes":[]}""");
 
         (await api.RunAsync("queue", command, "jobs"))
             .ShouldBe((2, "", $"raftmq: {loss} ({api.Url.TrimEnd('/')}, virtual host /); add --yes to confirm it\n"));
-        api.Requests.ShouldBe(["GET /v1/queues/jobs"]);
+        api.Requests.Where(request => !request.EndsWith("?dryRun=true", StringComparison.Ordinal))
+            .ShouldBe(["GET /v1/queues/jobs"]);
 
         (await api.RunAsync("queue", command, "jobs", "--yes")).Code.ShouldBe(0);
-        api.Requests.Count().ShouldBe(2);
+        api.Requests.Count().ShouldBe(3);
     }
 
     [Fact]

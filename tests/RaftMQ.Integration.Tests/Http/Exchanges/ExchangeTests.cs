@@ -63,7 +63,7 @@ public sealed class ExchangeTests
         (await DeleteAsync(service, News + "?ifUnused=true")).Reason.ShouldBe("exchange-in-use");
         (await DeleteAsync(service, "/v1/bindings/1")).ShouldRespond(200, "{}");
         (await DeleteAsync(service, "/v1/bindings/1")).Reason.ShouldBe("no-such-binding");
-        (await DeleteAsync(service, News)).ShouldRespond(200, """{"bindings":0}""");
+        (await DeleteAsync(service, News)).ShouldRespond(200, """{"bindings":0,"trash":1}""");
         (await service.Get(News)).Reason.ShouldBe("no-such-exchange");
     }
 
@@ -226,9 +226,9 @@ public sealed class ExchangeTests
             HttpMethod.Put, "/v1/policies/p", """{"pattern":".","settings":{"maxFailures":1}}""",
             """{"policy":"p","queueTypes":["classic","quorum"]}""");
         await TwiceAsync(HttpMethod.Put, "/v1/vhosts/test", null, """{"vhost":"test","created":true}""");
-        await TwiceAsync(HttpMethod.Delete, "/v1/vhosts/test", null, """{"queues":0}""");
+        await TwiceAsync(HttpMethod.Delete, "/v1/vhosts/test", null, """{"queues":0,"trash":1}""");
         await TwiceAsync(HttpMethod.Delete, "/v1/policies/p", null, "{}");
-        await TwiceAsync(HttpMethod.Delete, News, null, """{"bindings":1}""");
+        await TwiceAsync(HttpMethod.Delete, News, null, """{"bindings":1,"trash":2}""");
 
         async Task TwiceAsync(HttpMethod method, string path, string? body, string response)
         {

@@ -131,6 +131,50 @@ public sealed class HealthRoutesTests
     }
 
     [Fact]
+    public async Task The_only_node_whose_certificate_names_its_address_must_not_be_stopped()
+    {
+        await using ReportedCluster cluster = await ReportedCluster.StartAsync("vvv");
+        cluster[2].Monitor.CertificateNames = host => host == "mq1.example.org";
+        (await cluster[1].Get(Checks + "node-is-quorum-critical")).Status.ShouldBe(200);
+
+        cluster[3].Monitor.CertificateNames = host => host == "mq1.example.org";
+
+        (await cluster[1].Get(Checks + "node-is-quorum-critical")).Status.ShouldBe(503);
+        (await cluster[2].Get(Checks + "node-is-quorum-critical")).Status.ShouldBe(200);
+    }
+
+    /// <param name="syncMs">The duration of a sync on each node.</param>
+    [Theory]
+    [InlineData(new[] { 2, 2, 900 }, "xx-")]
+    [InlineData(new[] { 2, 2, 100 }, "---")]
+    [InlineData(new[] { 900, 900, 900 }, "---")]
+    public async Task A_node_must_not_be_stopped_if_confirms_would_then_wait_for_a_very_slow_disk(int[] syncMs, string critical)
+    {
+        await using ReportedCluster cluster = await ReportedCluster.StartAsync("vvv");
+        foreach ((Service node, int ms) in cluster.Nodes.Zip(syncMs))
+        {
+            node.Monitor.FindSyncTime = () => TimeSpan.FromMilliseconds(ms);
+        }
+
+        Overview overview = await OverviewOfAsync(cluster[1]);
+
+        string.Concat(overview.Reserve.Select(answer => answer.MayStop ? '-' : 'x')).ShouldBe(critical);
+        overview.Problems.Count(problem => problem.Code == "slow-disk").ShouldBe(critical == "---" ? 0 : 1);
+    }
+
+    [SlowFact]
+    public async Task A_removal_is_refused_if_the_remaining_voters_are_no_majority()
+    {
+        await using ReportedCluster cluster = await ReportedCluster.StartAsync("vvv");
+        cluster.CanAsk = (_, to) => to != 3;
+
+        Reply refused = await cluster[1].Delete("/v1/cluster/members/2");
+
+        refused.Reason.ShouldBe(Reason.ChangeRefused.Token);
+        refused.Body.ShouldContain("raftmq cluster remove 2 --force");
+    }
+
+    [Fact]
     public async Task A_node_without_its_files_is_no_reserve_and_would_not_come_back()
     {
         await using ReportedCluster cluster = await ReportedCluster.StartAsync("vvv");

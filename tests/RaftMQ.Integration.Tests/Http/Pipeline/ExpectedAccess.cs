@@ -230,6 +230,7 @@ internal static class ExpectedAccess
             PATCH /v1/cluster/members/{node} | {"peer": "127.0.0.1:7002", "client": "127.0.0.1:8082"}
             POST /v1/cluster/members/{node}/promote | {}
             DELETE /v1/cluster/members/{node}
+            POST /v1/cluster/compaction
             GET /v1/backup
             DELETE /v1/trash
             GET /v1/retained

@@ -76,7 +76,8 @@ public sealed class TrashTests : IAsyncLifetime
 
         (restored.Created, restored.Bindings, restored.Notes.Count).ShouldBe((true, 1, 2));
         await _service.Put("/v1/exchanges/gone", """{"type": "direct"}""");
-        ((await RestoreAsync(1)).Bindings, (await ListAsync()).Total).ShouldBe((1, 0));
+        (await RestoreAsync(1)).Bindings.ShouldBe(1);
+        (await ListAsync()).Entries.ShouldHaveSingleItem().Exchange.ShouldBe("gone");
         (await _service.Get(Jobs)).Json.GetProperty("settings").GetRawText().ShouldBe(settings);
         await _service.Post("/v1/exchanges/amq.topic/messages", """{"body": "b", "routingKey": "a.b"}""");
         (await _service.BodiesOf(Jobs)).ShouldBe(["a", "b"]);

@@ -57,7 +57,7 @@ public sealed class VirtualHostTests
             + """{"vhost":"a/b","queues":1,"defaultQueueType":"quorum","protected":false}]}""");
 
         (await DeleteAsync(service, "/v1/vhosts/a%2Fb?ifEmpty=true")).Reason.ShouldBe("vhost-not-empty");
-        (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).ShouldRespond(200, """{"queues":1}""");
+        (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).ShouldRespond(200, """{"queues":1,"trash":1}""");
         (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).Reason.ShouldBe("no-such-vhost");
         (await DeleteAsync(service, "/v1/vhosts/%2F")).Reason.ShouldBe("bad-value");
         (await service.Put("/v1/vhosts/%01")).Reason.ShouldBe("bad-value");

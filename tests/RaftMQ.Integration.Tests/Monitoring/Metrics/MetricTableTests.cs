@@ -29,15 +29,15 @@ public sealed partial class MetricTableTests(MetricTableTests.Scrape scrape) : I
     [Fact]
     public void A_node_has_exactly_the_declared_metrics_and_labels()
     {
-        // Only a node with TLS has this metric. TlsFolderTests checks it.
-        string ofTls = MetricTable.CertificateDaysLeft.PrometheusName;
-        string[] lines = [.. scrape.Lines.Where(line => !line.Contains(ofTls, StringComparison.Ordinal))];
+        // A node has these only with TLS, and after a backup. TlsFolderTests and OperatorChecksTests check them.
+        string[] optional = [MetricTable.CertificateDaysLeft.PrometheusName, MetricTable.LastBackup.PrometheusName];
+        string[] lines = [.. scrape.Lines.Where(line => !optional.Any(name => line.Contains(name, StringComparison.Ordinal)))];
 
         lines.Where(line => line.StartsWith("# TYPE", StringComparison.Ordinal)).Order().ShouldBe(
-            MetricTable.All.Where(metric => metric.PrometheusName != ofTls)
+            MetricTable.All.Where(metric => !optional.Contains(metric.PrometheusName))
                 .Select(metric => $"# TYPE {metric.PrometheusName} {TypeOf(metric)}").Order());
         string[] samples = [.. lines.Where(line => line[0] != '#')];
-        samples.Select(NameOf).Distinct().Order().ShouldBe(DeclaredSeries.Keys.Where(name => name != ofTls).Order());
+        samples.Select(NameOf).Distinct().Order().ShouldBe(DeclaredSeries.Keys.Except(optional).Order());
         foreach (string sample in samples)
         {
             Pairs(sample).Select(label => label.Name).ShouldBe(DeclaredSeries[NameOf(sample)], ignoreOrder: true, sample);

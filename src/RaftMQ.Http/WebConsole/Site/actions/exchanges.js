@@ -3,6 +3,7 @@ import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
 import { link, route } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
+import { withUndo } from './trash.js';
 import { headersField, readHeaders } from './messages.js';
 
 /** The exchange that routes by the name of a queue. It has no bindings and no settings. */
@@ -66,19 +67,19 @@ export const deleteExchange = exchange =>
         previews: true,
         reads: inHost('GET /v1/exchanges/{exchange}', { exchange }),
         loss: (_, now) =>
-            'The exchange and its bindings will be lost, and publishes to it will be refused. '
-            + (now?.messages ? `Its ${count(now.messages, 'delayed message')} will be lost, too. ` : '')
+            'The exchange and its bindings will be removed, and publishes to it will be refused. '
+            + (now?.messages ? `Its ${count(now.messages, 'delayed message')} will be removed, too. ` : '')
             + 'Queues keep their messages.',
         name: exchange,
         takesKey: true,
         request: () => inHost('DELETE /v1/exchanges/{exchange}', { exchange }),
         command: () => raftmq('exchange delete', [exchange], hostOption()),
-        done({ bindings }) {
+        done({ bindings, trash }) {
             if (route.value.page === 'exchanges' && route.value.name === exchange) {
                 location.assign(link('exchanges'));
             }
 
-            return `Deleted ${exchange}, with ${count(bindings, 'binding')}.`;
+            return withUndo(`Deleted ${exchange}, with ${count(bindings, 'binding')}.`, [{ trash }]);
         },
     });
 

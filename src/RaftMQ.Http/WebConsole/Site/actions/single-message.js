@@ -31,6 +31,7 @@ export const deleteMessage = (queue, { id, handle, body }) =>
         title: `Delete message ${id}`,
         verb: 'Delete',
         text: startOf(body),
+        previews: true,
         loss: `The message will be removed. It does not become a dead letter. ${TRASH_RULE}`,
         takesKey: true,
         request: () => inHost('DELETE /v1/queues/{queue}/messages/{handle}', { queue, handle }),

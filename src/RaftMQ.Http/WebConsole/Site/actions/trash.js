@@ -1,5 +1,5 @@
 // Undoing a removal (docs/operations/trash.md).
-import { attempt, inHost } from '../lib/api.js';
+import { api, attempt, inHost } from '../lib/api.js';
 import { curl, hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
 import { html } from '../lib/preact.js';
@@ -23,12 +23,12 @@ const RENEW = /** @type {const} */ ({
 });
 
 const RESTORE_TEXT =
-    'The messages return in their order. A deleted queue returns with its settings and bindings. '
+    'The messages return in their order. A deleted queue or exchange returns with its settings and bindings. '
     + 'If a limit has dropped the messages, first undo the change that has set the limit.';
 
 /**
  * The notice after a removal, with an action that undoes it.
- * @param {string} notice @param {Api.RemovalResponse[]} removals @returns {Notice}
+ * @param {string} notice @param {Omit<Api.RemovalResponse, 'messages'>[]} removals @returns {Notice}
  */
 export function withUndo(notice, removals) {
     const ids = removals.flatMap(({ trash }) => trash || []);
@@ -39,7 +39,7 @@ export function withUndo(notice, removals) {
 /** @param {Api.RestoreResponse} result */
 const textOf = ({ queue, messages, created, bindings }) =>
     `Restored ${count(messages, 'message')} to ${queue}.`
-    + (created ? ' The queue was created again.' : '')
+    + (created ? ' It was created again.' : '')
     + (bindings > 0 ? ` Added ${count(bindings, 'binding')}.` : '');
 
 /** @param {string} title @param {string[]} warnings @returns {string | AnyAction} */
@@ -55,6 +55,21 @@ export const restore = id =>
         fields: [{ id: 'to', label: 'Another queue (leave it empty for the original queue)', isWide: true }, RENEW],
         request: values => inHost('POST /v1/trash/{entry}/restore', { entry: `${id}`, ...values }),
         command: ({ to, renew }) => raftmq('trash restore', [`${id}`], { to, renew: renew || undefined, ...hostOption() }),
+        done: result => resultOf(textOf(result), [...result.notes]),
+    });
+
+/**
+ * The entry of a deleted virtual host is in the trash of the default one, whichever is shown.
+ * @param {string} name @param {number} id
+ */
+export const restoreVirtualHost = (name, id) =>
+    defineAction({
+        title: `Restore ${name}`,
+        verb: 'Restore',
+        text: 'The virtual host returns with its queues, messages, exchanges, bindings, policies and permissions.',
+        fields: [RENEW],
+        request: values => api('POST /v1/trash/{entry}/restore', { entry: `${id}`, ...values }),
+        command: ({ renew }) => raftmq('trash restore', [`${id}`], { renew: renew || undefined }),
         done: result => resultOf(textOf(result), [...result.notes]),
     });
 

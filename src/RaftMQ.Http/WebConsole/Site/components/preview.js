@@ -51,7 +51,10 @@ export function usePreview(change) {
 /** @param {Api.PreviewResponse} [preview] */
 export const isHarmful = preview =>
     preview != null
-    && (!preview.complete || preview.dropped + (preview.expiring ?? 0) + preview.passwordsReplaced + preview.rightsNarrowed > 0);
+    && (!preview.complete
+        || preview.final === true
+        || preview.dropped + preview.passwordsReplaced + preview.rightsNarrowed > 0
+        || (preview.expiring ?? preview.refusing ?? preview.overdue) != null);
 
 /** @param {{resource: Resource<Api.PreviewResponse>}} props */
 export function Preview({ resource: { data, error } }) {

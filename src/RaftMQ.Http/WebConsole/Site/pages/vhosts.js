@@ -1,3 +1,4 @@
+import { restoreVirtualHost } from '../actions/trash.js';
 import { ActionButton } from '../components/action.js';
 import { Card, Heading, Loaded } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
@@ -49,7 +50,7 @@ function remove(name) {
         previews: true,
         reads: api('GET /v1/vhosts'),
         loss: (_, now) =>
-            `Its ${count(queuesOf(now), 'queue')} will be lost with all messages, and so will its exchanges, `
+            `Its ${count(queuesOf(now), 'queue')} will be removed with all messages, and so will its exchanges, `
             + 'policies and permissions. Its connections will be closed.',
         name,
         takesKey: true,
@@ -57,12 +58,12 @@ function remove(name) {
         // A user who has read "0 queues" must not lose one that has come since.
         request: (_, now) => api('DELETE /v1/vhosts/{vhost}', { vhost: name, ifEmpty: !queuesOf(now) }),
         command: () => raftmq('vhost delete', [name]),
-        done() {
+        done({ trash }) {
             if (route.value.vhost === name) {
                 location.assign(link('vhosts', '', { vhost: '/' }));
             }
 
-            return `Deleted ${name}.`;
+            return { notice: `Deleted ${name}.`, undo: trash ? () => restoreVirtualHost(name, trash) : undefined };
         },
     });
 }

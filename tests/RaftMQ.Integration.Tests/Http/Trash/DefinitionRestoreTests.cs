@@ -1,0 +1,124 @@
+using System.Text.Json.Nodes;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Integration.Tests.Http.Trash;
+
+/// <summary>The undo of a deleted virtual host or exchange. The exported definitions are the oracle.</summary>
+public sealed class DefinitionRestoreTests : IAsyncLifetime
+{
+    private const string Definitions = """
+        {"vhosts": [{"name": "shop", "metadata": {"description": "sells", "tags": ["a"], "default_queue_type": "quorum"}}],
+         "users": [{"name": "ann", "password": "long enough", "tags": []}],
+         "permissions": [{"user": "ann", "vhost": "shop", "configure": "^a", "write": ".*", "read": "^b"},
+                         {"user": "guest", "vhost": "shop", "configure": ".*", "write": ".*", "read": ".*"}],
+         "topic_permissions": [{"user": "ann", "vhost": "shop", "exchange": "news", "write": "^x", "read": "^y"}],
+         "policies": [{"vhost": "shop", "name": "short", "pattern": "^o", "definition": {"max-length": 9}}],
+         "exchanges": [{"vhost": "shop", "name": "news", "type": "topic", "durable": true},
+                       {"vhost": "shop", "name": "all", "type": "headers", "durable": true}],
+         "queues": [{"vhost": "shop", "name": "orders", "durable": true, "arguments": {"x-queue-type": "quorum"}},
+                    {"vhost": "shop", "name": "empty", "durable": true, "arguments": {"x-queue-type": "classic"}},
+                    {"vhost": "shop", "name": "log", "durable": true, "arguments": {"x-queue-type": "stream"}}],
+         "bindings": [
+            {"vhost": "shop", "source": "news", "destination": "orders", "destination_type": "queue", "routing_key": "a.#"},
+            {"vhost": "shop", "source": "news", "destination": "all", "destination_type": "exchange", "routing_key": "#"},
+            {"vhost": "shop", "source": "amq.fanout", "destination": "news", "destination_type": "exchange", "routing_key": ""},
+            {"vhost": "shop", "source": "all", "destination": "log", "destination_type": "queue", "routing_key": "",
+             "arguments": {"x-match": "all"}}]}
+        """;
+
+    private Service _service = null!;
+    private string _before = "";
+
+    public async ValueTask InitializeAsync()
+    {
+        _service = await Service.StartAsync(new EngineLimits());
+        _service.Login = "guest:guest";
+        await SucceedsAsync(_service.Post("/api/definitions", Definitions));
+        await SucceedsAsync(_service.Put("/api/vhost-limits/shop/max-queues", """{"value": 3}"""));
+        await PublishAsync("one");
+        await PublishAsync("two");
+        _before = await ExportAsync();
+    }
+
+    public ValueTask DisposeAsync() => _service.DisposeAsync();
+
+    [Fact]
+    public async Task A_deleted_virtual_host_returns_with_all_that_it_had()
+    {
+        uint entry = await DeleteAsync("/v1/vhosts/shop");
+
+        Reply restored = await SucceedsAsync(_service.Post($"/v1/trash/{entry}/restore"));
+
+        (restored.Json.GetProperty("messages").GetInt32(), await ExportAsync()).ShouldBe((4, _before));
+        await PublishAsync("three");
+        (await BodiesAsync("orders")).ShouldBe(["one", "two", "three"]);
+        (await BodiesAsync("log")).ShouldBe(["one", "two", "three"]);
+        (await _service.Get("/v1/trash")).Json.GetProperty("total").GetInt32().ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_virtual_host_that_exists_again_gets_what_it_lacks()
+    {
+        uint entry = await DeleteAsync("/v1/vhosts/shop");
+        await SucceedsAsync(_service.Post("/api/definitions", Definitions));
+        await PublishAsync("new");
+
+        await SucceedsAsync(_service.Post($"/v1/trash/{entry}/restore"));
+
+        (await ExportAsync()).ShouldBe(_before);
+        (await BodiesAsync("orders")).ShouldBe(["one", "two", "new"], ignoreOrder: true);
+    }
+
+    [Fact]
+    public async Task Only_an_administrator_sees_and_restores_a_deleted_virtual_host()
+    {
+        uint entry = await DeleteAsync("/v1/vhosts/shop");
+        await _service.Put("/v1/users/ann/permissions/%2F", """{"configure": ".*", "write": ".*", "read": ".*"}""");
+
+        _service.Login = "ann:long enough";
+
+        (await _service.Get("/v1/trash")).Body.ShouldNotContain("shop");
+        (await _service.Post($"/v1/trash/{entry}/restore")).Status.ShouldBeInRange(403, 404);
+        (await _service.Delete($"/v1/trash/{entry}")).Status.ShouldBeInRange(403, 404);
+    }
+
+    [Fact]
+    public async Task A_deleted_exchange_returns_with_the_bindings_from_it_and_to_it()
+    {
+        uint entry = await DeleteAsync("/v1/exchanges/news?vhost=shop");
+
+        await SucceedsAsync(_service.Post($"/v1/trash/{entry}/restore?vhost=shop"));
+
+        (await ExportAsync()).ShouldBe(_before);
+    }
+
+    private static async Task<Reply> SucceedsAsync(Task<Reply> request)
+    {
+        Reply reply = await request;
+        reply.Status.ShouldBeInRange(200, 299, reply.Body);
+        return reply;
+    }
+
+    private async Task<uint> DeleteAsync(string path)
+    {
+        Reply reply = await SucceedsAsync(_service.Delete(path));
+        (await ExportAsync()).ShouldNotBe(_before);
+        return reply.Json.GetProperty("trash").GetUInt32();
+    }
+
+    private Task<Reply> PublishAsync(string body) => SucceedsAsync(
+        _service.Post("/v1/exchanges/news/messages?vhost=shop", $$"""{"body": "{{body}}", "routingKey": "a.b"}"""));
+
+    private async Task<string[]> BodiesAsync(string queue) =>
+    [
+        .. (await _service.Get($"/v1/queues/{queue}/messages?vhost=shop")).Json.GetProperty("messages").EnumerateArray()
+            .Select(message => $"{message.GetProperty("body")}"),
+    ];
+
+    /// <summary>One line for each object, sorted.</summary>
+    private async Task<string> ExportAsync() => string.Join(
+        '\n',
+        JsonNode.Parse((await _service.Get("/api/definitions")).Body)!.AsObject().Select(list => list.Value).OfType<JsonArray>()
+            .SelectMany(list => list.Select(each => each!.ToJsonString())).Order(StringComparer.Ordinal));
+}
