@@ -72,7 +72,8 @@ public sealed class CommandLineTests
     [InlineData("cluster add 4 --client a:1 --peer 0.0.0.0:1", "--peer: nobody can reach a member at 0.0.0.0:1")]
     [InlineData(
         "cluster",
-        "a command is missing: status, add, promote, remove, replace, move, transfer or limits; see `raftmq cluster --help`")]
+        "a command is missing: status, add, promote, remove, replace, move, transfer, limits or compact; "
+            + "see `raftmq cluster --help`")]
     [InlineData(
         "cluster limits --set maxQueues",
         "--set: \"maxQueues\" is not of the form NAME=VALUE; write it as maxMessageBytes=2MiB")]

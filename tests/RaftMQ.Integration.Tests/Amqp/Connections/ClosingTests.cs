@@ -458,11 +458,12 @@ public sealed class ClosingTests
         frames.Add(1, AmqpMethod.BasicAck, 3UL, (byte)0);
         frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
         await client.SendAsync(frames.Written);
-        await client.ReadAsync(AmqpMethod.ConnectionCloseOk);
+        await TestCluster.EventuallyAsync(() => cluster.Node.Refused > 1);
         cluster.Node.Submitted.ShouldNotContain(OperationKind.EndSession);
 
         cluster.Node.IsRefusing = false;
 
+        await client.ReadAsync(AmqpMethod.ConnectionCloseOk);
         await TestCluster.EventuallyAsync(() => cluster.Node.Submitted.Contains(OperationKind.EndSession));
         cluster.Node.Submitted.Last().ShouldBe(OperationKind.EndSession);
         await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 0);

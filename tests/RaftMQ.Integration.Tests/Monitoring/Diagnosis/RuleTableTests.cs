@@ -623,7 +623,7 @@ public sealed class RuleTableTests : IAsyncLifetime
     [InlineData("""{"timeToLiveMs":3600000}""", 5_000_000, false)]
     public async Task A_queue_that_will_fill_the_memory_is_named_hours_before(string settings, long memoryBytes, bool warns)
     {
-        await LimitMemoryAsync(memoryBytes);
+        await RestartWithMemoryAsync(memoryBytes);
         await FillAsync(settings, 500);
         await _service.SkipTimeAsync(10 * 60_000);
 
@@ -636,16 +636,17 @@ public sealed class RuleTableTests : IAsyncLifetime
     [Fact]
     public async Task A_full_memory_names_its_largest_queue_and_the_queue_that_cannot_unpack()
     {
+        await RestartWithMemoryAsync(1_000_000);
         await FillAsync("{}", 1_000);
-        for (int i = 0; i < 9; i++)
+        for (int i = 0; i < 19; i++)
         {
             await PublishAsync(1_000);
         }
 
-        await _service.Post($"{Jobs}/receive", """{"maxMessages":1000,"visibilityTimeoutMs":600000}""");
-        await LimitMemoryAsync((await _service.Node.ReadAsync(state => state.MemoryBytes, default)).Value);
-
-        await _service.Post($"{Jobs}/receive", "{}");
+        for (int i = 0; i < 200; i++)
+        {
+            await _service.Post($"{Jobs}/receive", """{"maxMessages":100,"visibilityTimeoutMs":600000}""");
+        }
 
         string[] warnings = await WarningsAsync();
         warnings.ShouldContain(text => Regex.IsMatch(text, "^limit .* of them for the queue jobs, and gets no more"));
@@ -674,8 +675,11 @@ public sealed class RuleTableTests : IAsyncLifetime
     private ValueTask<OperationResult> SubmitAsync<T>(T operation)
         where T : IOperation => _service.Node.SubmitAsync(QueueRequest.Of(operation), CancellationToken.None);
 
-    private async Task LimitMemoryAsync(long bytes) =>
-        await SubmitAsync(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMemoryBytes, bytes)));
+    private async Task RestartWithMemoryAsync(long bytes)
+    {
+        await _service.DisposeAsync();
+        _service = await Service.StartAsync(new EngineLimits { MaxMemoryBytes = bytes });
+    }
 
     private async Task BindAsync(string key) =>
         await SubmitAsync(new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("jobs"), Utf8Text.Of(key)));
