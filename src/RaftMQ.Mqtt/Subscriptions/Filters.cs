@@ -31,9 +31,8 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     private readonly Reservation _memory = connection.Memory.Reserve(MemoryUse.Buffered);
     private readonly Utf8Text _clientId = Utf8Text.Of(connection.Session.Caller.Login.ClientId!);
 
-    // A topic is looked up among the filters without wildcards, and compared with each of the others.
-    private readonly Dictionary<Utf8Text, SessionFilter> _exact = [];
-    private readonly Dictionary<Utf8Text, SessionFilter> _withWildcards = [];
+    private readonly FilterTable _own = new();
+    private readonly List<SessionFilter> _matches = [];
     private readonly Dictionary<Utf8Text, SharedSubscription> _shared = [];
 
     /// <summary>The sum of <see cref="BindingsOf"/>, also for the subscriptions that wait for their commit.</summary>
@@ -96,7 +95,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
         await (_shared.GetValueOrDefault(filter.Text)?.Subscription.CancelAsync() ?? ValueTask.CompletedTask);
         await Session.UnsubscribeAsync(filter);
         _shared.Remove(filter.Text);
-        TableOf(filter).Remove(filter.Text);
+        _own.Remove(filter.Text);
         Count(filter, -1);
         return true;
     }
@@ -113,14 +112,11 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     {
         bool isOwn = publisher == _clientId;
         Grant? grant = null;
-        if (_exact.TryGetValue(topic, out SessionFilter exact) && !(exact.NoLocal && isOwn))
+        _matches.Clear();
+        _own.Match(topic.Bytes.Span, _matches);
+        foreach (SessionFilter filter in _matches)
         {
-            grant = Grant.Add(grant, exact, identifiers);
-        }
-
-        foreach (SessionFilter filter in _withWildcards.Values)
-        {
-            if (!(filter.NoLocal && isOwn) && MqttTopics.Matches(filter.Text.Bytes.Span, topic.Bytes.Span))
+            if (!(filter.NoLocal && isOwn))
             {
                 grant = Grant.Add(grant, filter, identifiers);
             }
@@ -142,10 +138,9 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     /// Whether the binding of a current subscription routes a topic to the session. A binding can match more topics than its
     /// filter does.
     /// </summary>
-    private bool IsRouted(Utf8Text topic) => _exact.Keys.Concat(_withWildcards.Keys).Any(filter =>
-        MqttTopics.IsRoutedBy(filter, topic));
+    private bool IsRouted(Utf8Text topic) => _own.All.Any(filter => MqttTopics.IsRoutedBy(filter.Text, topic));
 
-    private bool Contains(SessionFilter filter) => _shared.ContainsKey(filter.Text) || TableOf(filter).ContainsKey(filter.Text);
+    private bool Contains(SessionFilter filter) => _shared.ContainsKey(filter.Text) || _own.Contains(filter.Text);
 
     /// <summary>Counts a new subscription before its commit, so that a burst of them cannot exceed the limit.</summary>
     /// <returns>What was added to <see cref="_bindings"/>.</returns>
@@ -204,8 +199,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
         if (!filter.IsShared)
         {
             _bindings -= reserved;
-            Count(filter, TableOf(filter).Remove(filter.Text) ? 0 : 1);
-            TableOf(filter).Add(filter.Text, filter);
+            Count(filter, _own.Set(filter) ? 1 : 0);
             HasSystemFilter |= filter.Text.Bytes.Span.StartsWith("$SYS/"u8);
         }
         else if (_shared.TryGetValue(filter.Text, out SharedSubscription? present))
@@ -233,9 +227,6 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
 
     private static int BindingsOf(SessionFilter filter) =>
         filter.IsShared ? BindingsOfShared : 1 + (filter.Text.Bytes.Span.Count((byte)'/') / LevelsInBinding);
-
-    private Dictionary<Utf8Text, SessionFilter> TableOf(SessionFilter filter) =>
-        TopicFilter.HasWildcard(filter.Text.Bytes.Span) ? _withWildcards : _exact;
 
     private static int BytesOf(SessionFilter filter) =>
         FilterBytes + filter.Text.Bytes.Length + (filter.IsShared ? WorkerBytes : 0);
