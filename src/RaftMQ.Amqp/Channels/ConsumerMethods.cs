@@ -65,11 +65,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
     /// <summary>Cancels all consumers, and returns their unsettled messages.</summary>
     public async Task EndAsync()
     {
-        foreach (AmqpConsumer consumer in _consumers.Values)
-        {
-            await consumer.Subscription.EndAsync();
-        }
-
+        await Task.WhenAll(_consumers.Values.Select(consumer => consumer.Subscription.EndAsync()));
         _pool?.Release();
         _consumers.Clear();
     }
@@ -114,22 +110,28 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues) 
         if (shared > 0)
         {
             await (_pool ??= channel.Session.Consumers.CreatePool()).SetLimitAsync(shared);
-            foreach (AmqpConsumer consumer in _consumers.Values)
-            {
-                await ShareAsync(consumer, shared);
-            }
+            await ForEachAsync(consumer => ShareAsync(consumer, shared));
         }
 
         LowestPrefetch = null;
-        foreach (AmqpConsumer consumer in _consumers.Values)
+        await ForEachAsync(async consumer =>
         {
             if (UpdatePrefetch(consumer, shared))
             {
                 await consumer.Subscription.SetPrefetchAsync(consumer.Prefetch);
             }
-        }
-
+        });
         await (_pool?.SetLimitAsync(shared) ?? ValueTask.CompletedTask);
+    }
+
+    /// <summary>Changes many consumers at once, so that their requests share a commit.</summary>
+    private async Task ForEachAsync(Func<AmqpConsumer, ValueTask> change)
+    {
+        const int MaxAtOnce = 100;
+        foreach (AmqpConsumer[] together in _consumers.Values.ToArray().Chunk(MaxAtOnce))
+        {
+            await Task.WhenAll(together.Select(consumer => change(consumer).AsTask()));
+        }
     }
 
     /// <summary>

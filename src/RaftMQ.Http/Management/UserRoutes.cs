@@ -200,9 +200,9 @@ internal static class UserRoutes
         await session.KeepAdminRightsAsync();
         Accounts accounts = await session.Users.GetAccountsAsync();
         session.Users.RequireAdminLeft(accounts, losing: names);
-        foreach (string name in names.Intersect(UsersOf(context, accounts).Select(user => user.Name)))
+        foreach (string[] together in names.Intersect(UsersOf(context, accounts).Select(user => user.Name)).Chunk(100))
         {
-            await session.Users.DeleteAsync(name);
+            await Task.WhenAll(together.Select(name => session.Users.DeleteAsync(name)));
         }
 
         ManagementResponse.Done(context);
