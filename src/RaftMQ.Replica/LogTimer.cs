@@ -2,9 +2,9 @@ namespace RaftMQ.Replica;
 
 /// <summary>
 /// Proposes an entry when something is due in the queues: the end of a lease, a delay or a time to live. Only these entries make
-/// anything expire, so expiry happens at the same point of the log on every node. The timer proposes at most one entry for each
-/// tick, and has only one entry in flight. So a million messages that are due together do not delay other requests. After an
-/// entry with many dead letters the timer pauses.
+/// anything expire, so expiry happens at the same point of the log on every node. The timer has only one entry in flight, so a
+/// million messages that are due together do not delay other requests. It proposes one entry for each tick, and a few more while
+/// work is left over. After an entry with many dead letters the timer pauses.
 /// </summary>
 /// <param name="headers">
 /// Supplies the entries that carry the routes of dead letters. The timer alternates between these entries and the entries that
@@ -12,18 +12,26 @@ namespace RaftMQ.Replica;
 /// </param>
 internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLetterHeaderSource headers)
 {
+    private const int MaxEntriesPerTick = 5;
+
     private readonly Cooldown _cooldown = new();
     private LogPosition _proposed;
     private long? _proposedMs;
     private bool _mayPropose;
     private bool _wasTimeLast;
+    private int _entriesOfTick;
+
+    private bool WasCostly => context.LeaderEntryWork > context.Machine.Limits.MaxWorkPerEntry / 4;
+
+    /// <summary>Whether the entry of this tick is applied, and the next entry may follow at once.</summary>
+    private bool MayContinue => _entriesOfTick is > 0 and < MaxEntriesPerTick && !context.IsInFlight(_proposed) && !WasCostly;
 
     public void OnTick()
     {
         if (_proposedMs is { } proposedMs && !context.IsInFlight(_proposed))
         {
             _proposedMs = null;
-            if (context.LeaderEntryWork > context.Machine.Limits.MaxWorkPerEntry / 4)
+            if (WasCostly)
             {
                 _cooldown.Begin(proposedMs);
             }
@@ -31,6 +39,7 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
 
         _cooldown.OnTick(context.NowMs, context.Options.Raft.TickMilliseconds);
         _mayPropose = !context.IsInFlight(_proposed) && !_cooldown.IsActive;
+        _entriesOfTick = 0;
     }
 
     /// <inheritdoc cref="SkipTimeInput"/>
@@ -46,7 +55,7 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
     /// <param name="isWanted">Whether an entry is wanted although nothing is due.</param>
     public void Update(bool isWanted = false)
     {
-        if (!_mayPropose || !context.MayPropose)
+        if (!(_mayPropose || MayContinue) || !context.MayPropose)
         {
             return;
         }
@@ -57,7 +66,9 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
             OutageMs = clocks.OutageMs,
             Step = clocks.DueStep,
         };
-        bool isDue = isWanted || clocks.WantsEntry || context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds;
+        bool isDue = _mayPropose
+            ? isWanted || clocks.WantsEntry || context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds
+            : context.Machine.NextAdvanceMs <= context.Machine.LastTimeMs;
         byte[]? entry = _wasTimeLast || !isDue ? headers.NextEntry() : null;
         bool isTime = entry is null && isDue;
         entry = isTime ? BatchWriter.Alone(advance) : entry;
@@ -70,6 +81,7 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
         if (result.Outcome == ProposeOutcome.Proposed)
         {
             (_proposed, _proposedMs, _mayPropose, _wasTimeLast) = (result.Position, context.NowMs, false, isTime);
+            _entriesOfTick++;
             if (isTime)
             {
                 clocks.OnProposed(advance);
