@@ -489,6 +489,18 @@ public sealed partial class QueueEngine
     public IEnumerable<BindingInfo> Bindings() =>
         _state.Topology.Bindings.ToArray().Where(binding => !binding.IsDead).Select(binding => binding.ToInfo());
 
+    /// <summary>
+    /// The bindings that a query may match, in the order of their creation. Their number follows the result of the query, and not
+    /// the size of the topology. Enumerates like <see cref="Queues"/>.
+    /// </summary>
+    public IEnumerable<BindingInfo> Bindings(BindingQuery query)
+    {
+        Queue? queue =
+            query.Target is (var name, false) ? _state.Queues.Find(new QueueName(name.Bytes, query.VirtualHost)) : null;
+        Binding[] candidates = [.. _state.Topology.CandidatesOf(query, queue)];
+        return candidates.OrderBy(binding => binding.Id).Where(binding => !binding.IsDead).Select(binding => binding.ToInfo());
+    }
+
     public Policy? FindPolicy(uint virtualHost, Utf8Text name, bool isOperator = false) =>
         _state.Policies.Find(virtualHost, name, isOperator);
 

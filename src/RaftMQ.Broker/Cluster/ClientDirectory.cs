@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace RaftMQ.Broker.Cluster;
 
 /// <summary>The clients that keep a connection to this node.</summary>
@@ -6,9 +8,10 @@ public sealed class ClientDirectory
     private readonly ConcurrentDictionary<string, IListedClient> _clients = [];
     private readonly ConcurrentDictionary<uint, IListedClient> _bySession = [];
     private readonly ConcurrentDictionary<string, int> _countsByProtocol = [];
+    private ImmutableSortedSet<string> _names = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>All clients, in the order of their names.</summary>
-    public IReadOnlyList<IListedClient> All => [.. _clients.Values.OrderBy(client => client.Name, StringComparer.Ordinal)];
+    public IReadOnlyList<IListedClient> All => [.. From("")];
 
     /// <summary>The connections and channels of the clients, by user and by virtual host.</summary>
     public ClientCounts Counts { get; } = new();
@@ -26,20 +29,36 @@ public sealed class ClientDirectory
     {
         _clients[client.Name] = client;
         _bySession[client.Session] = client;
+        ImmutableInterlocked.Update(ref _names, names => names.Add(client.Name));
         _countsByProtocol.AddOrUpdate(client.Protocol, 1, static (_, count) => count + 1);
     }
 
     /// <summary>Call this once for each <see cref="Add"/>.</summary>
     public void Remove(IListedClient client)
     {
-        _clients.TryRemove(KeyValuePair.Create(client.Name, client));
+        if (_clients.TryRemove(KeyValuePair.Create(client.Name, client)))
+        {
+            // A new connection from the same port may have come meanwhile.
+            ImmutableInterlocked.Update(ref _names, names => names.Remove(client.Name));
+            ImmutableInterlocked.Update(ref _names, names => _clients.ContainsKey(client.Name) ? names.Add(client.Name) : names);
+        }
+
         _bySession.TryRemove(KeyValuePair.Create(client.Session, client));
         _countsByProtocol.AddOrUpdate(client.Protocol, 0, static (_, count) => count - 1);
     }
 
-    internal IListedClient? Find(string name) => _clients.GetValueOrDefault(name);
+    /// <summary>The clients in the order of their names, from a name on. The cost follows the clients that are taken.</summary>
+    public IEnumerable<IListedClient> From(string name)
+    {
+        ImmutableSortedSet<string> names = _names;
+        int found = names.IndexOf(name);
+        int first = found < 0 ? ~found : found;
+        return Enumerable.Range(first, names.Count - first).Select(index => Find(names[index])).OfType<IListedClient>();
+    }
 
-    internal IListedClient? FindBySession(uint session) => _bySession.GetValueOrDefault(session);
+    public IListedClient? Find(string name) => _clients.GetValueOrDefault(name);
+
+    public IListedClient? FindBySession(uint session) => _bySession.GetValueOrDefault(session);
 }
 
 /// <summary>

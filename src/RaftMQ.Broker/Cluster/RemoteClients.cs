@@ -66,10 +66,14 @@ internal sealed class RemoteClients
         || (await _findReplyAddress.CallAllAsync(new(routingKey), CountTimeout))
             .Any(reply => reply.Value?.Exists ?? reply.WasSent);
 
+    private static IListedClient? FindById(ClientDirectory clients, uint self, string id) =>
+        id.Split('-') is [_, var second, ..] && uint.TryParse(second, CultureInfo.InvariantCulture, out uint session)
+        && clients.FindBySession(session) is { } found
+        && (id == $"{self}-{session}" || id == IdOf(self, session, found.ConnectedAt.ToUnixTimeMilliseconds())) ? found : null;
+
     private static async Task<bool> CloseHereAsync(ClientDirectory clients, uint self, ConnectionClose close)
     {
-        IListedClient? client = clients.Find(close.Id) ?? clients.All.FirstOrDefault(each => close.Id == $"{self}-{each.Session}"
-            || close.Id == IdOf(self, each.Session, each.ConnectedAt.ToUnixTimeMilliseconds()));
+        IListedClient? client = clients.Find(close.Id) ?? FindById(clients, self, close.Id);
         if (close.Channel is { } channel)
         {
             return client is not null && await client.UseChannelsAsync(channels => channels.CloseChannel(channel, close.Reason));

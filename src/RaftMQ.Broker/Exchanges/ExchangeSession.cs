@@ -141,7 +141,7 @@ public sealed class ExchangeSession(BrokerSession session)
     /// </summary>
     public async Task UnbindAsync(uint virtualHost, uint id, string? key = null)
     {
-        BindingInfo? found = await FindBindingAsync(virtualHost, binding => binding.Id == id, includeImplicit: false);
+        BindingInfo? found = await FindBindingAsync(new BindingQuery(virtualHost) { Id = id });
 
         // The stored idempotency key includes the binding's id. This is the only way to recognize a retry: the first request has
         // deleted the binding, so the operation cannot be built again and compared with the first request.
@@ -169,32 +169,42 @@ public sealed class ExchangeSession(BrokerSession session)
         }
     }
 
-    /// <summary>The bindings of a virtual host; null means all visible virtual hosts.</summary>
-    /// <param name="includeImplicit">Adds each queue's binding to the default exchange, with the id 0.</param>
-    public Task<BindingInfo[]> ListBindingsAsync(
-        uint? virtualHost, Func<BindingInfo, bool> filter, bool includeImplicit = false) =>
-        session.ListAsync(
-            virtualHost, state => BindingsOf(state, includeImplicit), each => each.VirtualHost,
-            filter: each => filter(each) && session.Caller.MaySee(each));
+    /// <summary>The bindings of all visible virtual hosts, with those of the default exchanges.</summary>
+    public Task<BindingInfo[]> ListAllBindingsAsync() => session.ListAsync(
+        null, state => state.QueueNames().Select(ImplicitBindingOf).Concat(state.Bindings()), each => each.VirtualHost,
+        filter: session.Caller.MaySee);
 
-    /// <summary>The first binding that matches a filter, or null.</summary>
-    /// <inheritdoc cref="ListBindingsAsync" path="/param"/>
-    public async Task<BindingInfo?> FindBindingAsync(
-        uint virtualHost, Func<BindingInfo, bool> filter, bool includeImplicit = true)
+    /// <summary>The visible bindings that a query selects, the oldest first.</summary>
+    /// <param name="includeImplicit">Adds each queue's binding to the default exchange, with the id 0.</param>
+    /// <param name="filter">Narrows the query; null for no filter.</param>
+    public Task<BindingInfo[]> ListBindingsAsync(
+        BindingQuery query, bool includeImplicit = false, Func<BindingInfo, bool>? filter = null) =>
+        session.ListAsync(
+            query.VirtualHost, state => BindingsOf(state, query, includeImplicit), each => each.VirtualHost,
+            filter: each => query.Matches(each) && (filter?.Invoke(each) ?? true) && session.Caller.MaySee(each));
+
+    /// <summary>The binding with the <see cref="BindingQuery.Id"/> or the <see cref="BindingQuery.PlainKey"/>, or null.</summary>
+    public async Task<BindingInfo?> FindBindingAsync(BindingQuery query)
     {
-        await session.RequireVisibleAsync(virtualHost);
-        BindingInfo? found = null;
-        await session.ScanInStepsAsync(
-            state => BindingsOf(state, includeImplicit),
-            each => found ??= each.VirtualHost == virtualHost && filter(each) ? each : null, isLarge: false);
-        return found;
+        await session.RequireVisibleAsync(query.VirtualHost);
+        return await session.ReadAsync(
+            state => BindingsOf(state, query, includeImplicit: query.Id is null).FirstOrDefault(query.Matches));
     }
 
-    private static IEnumerable<BindingInfo> BindingsOf(QueueEngine state, bool includeImplicit) => !includeImplicit
-        ? state.Bindings()
-        : state.QueueNames()
-            .Select(queue => new BindingInfo(0, queue.VirtualHost, default, new(queue.Utf8), false, new(queue.Utf8), default))
-            .Concat(state.Bindings());
+    private static IEnumerable<BindingInfo> BindingsOf(QueueEngine state, BindingQuery query, bool includeImplicit)
+    {
+        if (!includeImplicit || query is { Source.IsEmpty: false } or { Target.IsExchange: true })
+        {
+            return state.Bindings(query);
+        }
+
+        IEnumerable<QueueName> queues = query.Target is not var (name, _) ? state.QueueNames()
+            : state.FindQueue(new QueueName(name.Bytes, query.VirtualHost)) is { } queue ? [queue.Name] : [];
+        return queues.Select(ImplicitBindingOf).Concat(state.Bindings(query));
+    }
+
+    private static BindingInfo ImplicitBindingOf(QueueName queue) =>
+        new(0, queue.VirtualHost, default, new(queue.Utf8), false, new(queue.Utf8), default);
 
     internal Bind OperationOf(in Binding binding, bool removes) =>
         new(binding.VirtualHost, binding.Exchange, binding.Target, binding.RoutingKey)

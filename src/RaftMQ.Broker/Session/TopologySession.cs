@@ -68,8 +68,8 @@ public sealed class TopologySession(ConnectedSession session)
     public async Task UnbindAsync(Binding like, uint id)
     {
         like = Checked(like);
-        if (await session.Exchanges.FindBindingAsync(Host, each => each.Id == id && IsLike(each, like), includeImplicit: false)
-            is { } found)
+        if (await session.Exchanges.FindBindingAsync(Between(like) with { Id = id }) is { } found
+            && found.RoutingKey == like.RoutingKey)
         {
             await UnbindAsync(Binding.Of(found));
         }
@@ -83,9 +83,9 @@ public sealed class TopologySession(ConnectedSession session)
         int nameBytes = 4 * (like.Exchange.Bytes.Length + like.Target.Bytes.Length + like.RoutingKey.Bytes.Length);
         long bytes = 0;
         BindingInfo[] found = await session.Exchanges.ListBindingsAsync(
-            Host,
-            each => IsLike(each, like) && (bytes += BindingBytes + nameBytes + each.Arguments.Encoded.Length) <= MaxListedBytes,
-            includeImplicit: like.Exchange.IsEmpty);
+            Between(like), includeImplicit: like.Exchange.IsEmpty,
+            each => each.RoutingKey == like.RoutingKey
+                && (bytes += BindingBytes + nameBytes + each.Arguments.Encoded.Length) <= MaxListedBytes);
         return bytes <= MaxListedBytes ? found : throw new ProblemException(Problem.Of(
             Reason.BadValue, $"the bindings with this source, target and key need more than {MaxListedBytes} bytes",
             "list them over HTTP"));
@@ -97,8 +97,8 @@ public sealed class TopologySession(ConnectedSession session)
         return BindingArguments.Normalize(binding.ToExchange ? binding with { Target = NotDefault(binding.Target) } : binding);
     }
 
-    private static bool IsLike(BindingInfo stored, in Binding like) => stored.Target == like.Target
-        && stored.Exchange == like.Exchange && stored.RoutingKey == like.RoutingKey && stored.ToExchange == like.ToExchange;
+    private static BindingQuery Between(in Binding like) =>
+        new(like.VirtualHost) { Source = like.Exchange, Target = (like.Target, like.ToExchange) };
 
     private static bool IsMissing(Problem problem) =>
         problem.Reason == Reason.NoSuchQueue || problem.Reason == Reason.NoSuchExchange;

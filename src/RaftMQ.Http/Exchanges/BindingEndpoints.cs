@@ -23,8 +23,8 @@ internal static class BindingEndpoints
     {
         ReadOnlyMemory<byte> part = Utf8Text.Of(search ?? "").Bytes;
         BindingInfo[] found = await session.Exchanges.ListBindingsAsync(
-            session.VirtualHost.Id,
-            binding => HasPart(binding.Exchange) || HasPart(binding.Target) || HasPart(binding.RoutingKey));
+            new BindingQuery(session.VirtualHost.Id),
+            filter: binding => HasPart(binding.Exchange) || HasPart(binding.Target) || HasPart(binding.RoutingKey));
         BindingInfo[] page = [.. found.OrderBy(binding => binding.Id).Skip(offset).Take(limit)];
         return TypedResults.Ok(new BindingListResponse(page.Select(ResponseOf), found.Length));
 
@@ -36,7 +36,7 @@ internal static class BindingEndpoints
     {
         QueueName name = session.QueueNamed(queue);
         BindingInfo[] found = await session.Exchanges.ListBindingsAsync(
-            name.VirtualHost, binding => !binding.ToExchange && binding.Target == new Utf8Text(name.Utf8));
+            new BindingQuery(name.VirtualHost) { Target = (new Utf8Text(name.Utf8), IsExchange: false) });
         return found.Length == 0 && await session.Queues.FindAsync(name) is null
             ? throw new ProblemException(Outcomes.NoSuchQueue(queue))
             : TypedResults.Ok(new BindingListResponse(found.Select(ResponseOf)));
@@ -46,7 +46,7 @@ internal static class BindingEndpoints
     internal static async Task<Ok<BindingListResponse>> ListBindingsOfExchangeAsync(BrokerSession session, string exchange)
     {
         (uint host, Utf8Text name) = (session.VirtualHost.Id, RoutePaths.ExistingName(exchange));
-        BindingInfo[] found = await session.Exchanges.ListBindingsAsync(host, binding => binding.Exchange == name);
+        BindingInfo[] found = await session.Exchanges.ListBindingsAsync(new BindingQuery(host) { Source = name });
         return found.Length == 0 && await session.Exchanges.FindAsync(host, name) is null
             ? throw new ProblemException(Outcomes.NoSuchExchange(exchange))
             : TypedResults.Ok(new BindingListResponse(found.Select(ResponseOf)));

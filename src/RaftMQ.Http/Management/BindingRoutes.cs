@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/bindings</c>, and the bindings of a queue or an exchange.</summary>
@@ -7,24 +9,25 @@ internal static class BindingRoutes
 
     public static void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/bindings", context => ListAsync(context, _ => true)).Requires(Requirement.User);
-        routes.MapRead("/bindings/{vhost}", context => ListAsync(context, _ => true)).Requires(Requirement.SeesVirtualHost);
+        routes.MapRead("/bindings", context => ListAsync(context, all => all)).Requires(Requirement.User);
+        routes.MapRead("/bindings/{vhost}", context => ListAsync(context, all => all)).Requires(Requirement.SeesVirtualHost);
         routes.MapRead("/queues/{vhost}/{queue}/bindings", async context =>
         {
             QueueName name = await context.QueueAsync();
-            await ListAsync(context, binding => !binding.ToExchange && binding.Target.Bytes.Span.SequenceEqual(name.Utf8.Span));
+            await ListAsync(context, all => all with { Target = (new Utf8Text(name.Utf8), IsExchange: false) });
         }).Requires(Requirement.SeesVirtualHost);
         routes.MapRead("/exchanges/{vhost}/{exchange}/bindings/source", context =>
         {
             Utf8Text name = ExchangeRoutes.NameOf(context);
-            return ListAsync(context, binding => binding.Exchange == name);
+            return ListAsync(context, all => all with { Source = name });
         }).Requires(Requirement.SeesVirtualHost);
         routes.MapRead("/exchanges/{vhost}/{exchange}/bindings/destination", context =>
         {
             Utf8Text name = ExchangeRoutes.NameOf(context);
-            return ListAsync(context, binding => binding.ToExchange && binding.Target == name);
+            return ListAsync(context, all => all with { Target = (name, IsExchange: true) });
         }).Requires(Requirement.SeesVirtualHost);
-        routes.MapRead(Between, context => ListAsync(context, FilterOf(context))).Requires(Requirement.SeesVirtualHost);
+        routes.MapRead(Between, context => ListAsync(context, all => QueryOf(context, all.VirtualHost)))
+            .Requires(Requirement.SeesVirtualHost);
         routes.MapPost(Between, PostAsync).Requires(Requirement.UsesVirtualHost);
         routes.MapRead(Between + "/{key}", GetAsync).Requires(Requirement.SeesVirtualHost);
         routes.MapDelete(Between + "/{key}", DeleteAsync).Requires(Requirement.UsesVirtualHost);
@@ -38,18 +41,19 @@ internal static class BindingRoutes
         var kind => throw ManagementPaths.NotFound($"\"{kind}\" is neither e (for an exchange) nor q (for a queue)"),
     };
 
-    private static Func<BindingInfo, bool> FilterOf(HttpContext context)
+    private static BindingQuery QueryOf(HttpContext context, uint host) => new(host)
     {
-        Utf8Text source = ExchangeRoutes.NameOf(context, "source");
-        var target = Utf8Text.Of(context.RouteText("target"));
-        bool toExchange = IsToExchange(context);
-        return binding => binding.Exchange == source && binding.Target == target && binding.ToExchange == toExchange;
-    }
+        Source = ExchangeRoutes.NameOf(context, "source"),
+        Target = (Utf8Text.Of(context.RouteText("target")), IsToExchange(context)),
+    };
 
-    private static async Task ListAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
+    /// <param name="narrow">Gets the query for the whole virtual host of the path.</param>
+    private static async Task ListAsync(HttpContext context, Func<BindingQuery, BindingQuery> narrow)
     {
+        ExchangeSession exchanges = context.Session().Exchanges;
         IEnumerable<(BindingInfo Item, string Host)> found = await context.ListByHostAsync(
-            host => context.Session().Exchanges.ListBindingsAsync(host, isWanted, includeImplicit: true),
+            host => host is null ? exchanges.ListAllBindingsAsync()
+                : exchanges.ListBindingsAsync(narrow(new BindingQuery(host.Value)), includeImplicit: true),
             binding => binding.VirtualHost);
         await ManagementResponse.SendAsync(
             context, found, each => $"{each.Item.Target}", each => QueueJson.Of(each.Item, each.Host));
@@ -67,9 +71,8 @@ internal static class BindingRoutes
             Arguments = fields.Table("arguments"),
         };
         bind = BindingArguments.Normalize(bind);
-        await context.Session().Exchanges.BindAsync(bind);
-        BindingInfo added = await FindAsync(context, binding => binding.RoutingKey == bind.RoutingKey
-            && binding.Arguments.Encoded.Span.SequenceEqual(bind.Arguments.Encoded.Span)) ?? throw NoSuchBinding();
+        uint id = (await context.Session().Exchanges.BindAsync(bind)).Id;
+        var added = new BindingInfo(id, host.Id, bind.Exchange, bind.Target, bind.ToExchange, bind.RoutingKey, bind.Arguments);
 
         // As in RabbitMQ, the binding's key is percent-encoded a second time for the Location header.
         context.Response.Headers.Location = $"{Uri.EscapeDataString(target)}/{Uri.EscapeDataString(QueueJson.KeyOf(added))}";
@@ -95,18 +98,19 @@ internal static class BindingRoutes
     private static async Task<BindingInfo> FindByKeyAsync(HttpContext context)
     {
         string key = context.RouteText("key");
-        return await FindAsync(context, binding => QueueJson.KeyOf(binding) == key)
-            ?? await FindAsync(context, binding => Uri.UnescapeDataString(QueueJson.KeyOf(binding)) == key
+        BindingQuery between = QueryOf(context, (await context.HostAsync()).Id);
+        string[] routingKeys = [key == "~" ? "" : WebUtility.UrlDecode(key), key.Replace('+', ' '), key];
+        List<BindingQuery> queries = [.. routingKeys.Distinct().Select(each => between with { PlainKey = Utf8Text.Of(each) })];
+        if (key.Contains('~') && uint.TryParse(key.Split('~')[^1], CultureInfo.InvariantCulture, out uint id))
+        {
+            queries.Add(between with { Id = id });
+        }
+
+        BindingInfo[] found =
+            [.. (await Task.WhenAll(queries.Select(context.Session().Exchanges.FindBindingAsync))).OfType<BindingInfo>()];
+        return Array.Find(found, binding => QueueJson.KeyOf(binding) == key)
+            ?? Array.Find(found, binding => Uri.UnescapeDataString(QueueJson.KeyOf(binding)) == key
                 || (binding.Arguments.IsEmpty && binding.RoutingKey.ToString() == key))
-            ?? throw NoSuchBinding();
-    }
-
-    private static ProblemException NoSuchBinding() => ManagementPaths.NotFound("no such binding");
-
-    private static async Task<BindingInfo?> FindAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
-    {
-        uint host = (await context.HostAsync()).Id;
-        Func<BindingInfo, bool> isBetween = FilterOf(context);
-        return await context.Session().Exchanges.FindBindingAsync(host, binding => isBetween(binding) && isWanted(binding));
+            ?? throw ManagementPaths.NotFound("no such binding");
     }
 }

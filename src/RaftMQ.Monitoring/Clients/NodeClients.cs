@@ -46,17 +46,23 @@ internal sealed class NodeClients(
 
         // MQTT has no channels. So a list of channels or consumers skips the MQTT clients, which may be very many.
         bool listsMqtt = query.Depth < ClientDepth.Channels || query.Connection is not null;
-        IListedClient[] matching =
-        [
-            .. clients.All.Where(client => (query.Connection ?? client.Name) == client.Name && !client.WasClosed
-                && (listsMqtt || client.Protocol != MqttProtocol)
-                && hosts?.Contains(client.VirtualHost.Id) != false && (query.Search is null || Contains(client, query.Search))),
-        ];
+        if (await CandidatesAsync(query, query.Order is null ? start.Connection : "") is not { } candidates)
+        {
+            return null;
+        }
+
+        IEnumerable<IListedClient> matching = candidates.Where(client => !client.WasClosed
+            && (listsMqtt || client.Protocol != MqttProtocol)
+            && hosts?.Contains(client.VirtualHost.Id) != false && (query.Search is null || Contains(client, query.Search)));
+
+        // Only the total of the first page is read.
+        matching = request.From is null ? [.. matching] : matching;
+        int total = request.From is null ? matching.Count() : 0;
         var page = new PageBuilder(query, node, options);
         int limit = query.Limit ?? int.MaxValue;
         foreach (IListedClient client in query.Order is { } order
-            ? (await order.FirstAsync(matching, limit)).Skip(request.Rank)
-            : matching.Take(limit).Where(client => string.CompareOrdinal(client.Name, start.Connection) >= 0))
+            ? (await order.FirstAsync([.. matching], limit)).Skip(request.Rank)
+            : matching.Take(limit - request.Rank))
         {
             ClientPosition at = client.Name == start.Connection ? start : new(client.Name, 0, 0);
             if (!await client.UseChannelsAsync(channels => page.TryAdd(client, channels, at)))
@@ -66,7 +72,7 @@ internal sealed class NodeClients(
         }
 
         bool isComplete = !page.NeedsQueueState || (await _reads.ReadAsync(page.AddQueueState))?.Value == true;
-        return isComplete ? page.ToPage(matching.Length) : null;
+        return isComplete ? page.ToPage(total) : null;
     }
 
     /// <summary>The name that a client has given itself. A client of AMQP 1.0 may do that with its container id.</summary>
@@ -140,6 +146,35 @@ internal sealed class NodeClients(
         return new(
             id, (string)all["mqtt_version"]!, $"{MqttQueues.SessionOf(id, client.VirtualHost.Id)}", client.HeartbeatSeconds,
             (bool)all["clean_start"]!, (long)all["session_expiry_ms"]!, will);
+    }
+
+    /// <summary>
+    /// The clients that a query may select, by name, from a name on. Null if the node cannot read its queues now.
+    /// </summary>
+    private async Task<IEnumerable<IListedClient>?> CandidatesAsync(ClientQuery query, string from)
+    {
+        if (query.Connection is { } name)
+        {
+            return clients.Find(name) is { } client ? [client] : [];
+        }
+
+        if (query is not { Queue: { } queue, VirtualHosts: [uint host] })
+        {
+            return clients.From(from);
+        }
+
+        uint[]? sessions = (await _reads.ReadAsync(engine => SessionsOf(engine, QueueName.Of(queue, host))))?.Value;
+        return sessions?.Select(clients.FindBySession).OfType<IListedClient>()
+            .Where(client => string.CompareOrdinal(client.Name, from) >= 0)
+            .OrderBy(client => client.Name, StringComparer.Ordinal);
+    }
+
+    /// <summary>The sessions of this node that consume from a queue.</summary>
+    private uint[] SessionsOf(QueueEngine engine, QueueName queue)
+    {
+        uint run = engine.LastRunOf(node)?.Id ?? 0;
+        IEnumerable<ConsumerInfo> own = engine.ConsumersOf(queue).Where(each => Holder.RunOf(each.Id) == run);
+        return [.. own.Select(each => (uint)each.Session).Distinct()];
     }
 
     private bool Contains(IListedClient client, string text)

@@ -92,6 +92,33 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
 
     public Binding? Find(Utf8Text identity) => _byIdentity.GetValueOrDefault(identity);
 
+    /// <summary>Takes the smallest index that has all bindings of a query.</summary>
+    /// <param name="queue">The queue that the query names as its target, if that exists.</param>
+    public IReadOnlyCollection<Binding> CandidatesOf(BindingQuery query, Queue? queue)
+    {
+        if (query.Id is { } id)
+        {
+            return _bindings.TryGetValue(id, out Binding? found) ? [found] : [];
+        }
+
+        Exchange? source = query.Source is { } from ? Find(query.VirtualHost, from) : null;
+        Exchange? exchange = query.Target is (var to, true) ? Find(query.VirtualHost, to) : null;
+        uint? target = queue?.Id ?? exchange?.Id;
+        if ((query.Source is not null && source is null) || (query.Target is not null && target is null))
+        {
+            return [];
+        }
+
+        if (query.PlainKey is { } key)
+        {
+            var plain = new BindingRecord(Id: 0, source!.Id, queue is null, target!.Value, key, Arguments: default);
+            return Find(plain.Identity()) is { } found ? [found] : [];
+        }
+
+        IReadOnlyCollection<Binding>?[] indexes = [source?.Outgoing, queue?.Bindings, exchange?.Incoming, Bindings];
+        return indexes.OfType<IReadOnlyCollection<Binding>>().MinBy(index => index.Count)!;
+    }
+
     public Exchange? FirstExchangeOf(VirtualHostState host) =>
         _exchangesByHost.TryGetWithin(host.Id, 0, out Pair pair) ? _exchanges[(uint)pair.Second] : null;
 
