@@ -100,7 +100,7 @@ internal static class WaitRules
             Bit = 29,
             Title = "Deliveries wait for memory",
             Scope = RuleScope.All,
-            Advice = _ => [new("let the consumers ack, lower their prefetch, or give the smallest node more memory")],
+            Advice = _ => [new("let the consumers ack, delete parked messages, or give the smallest node more memory")],
         },
     ];
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
@@ -168,6 +169,9 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         bool staysParked = queue is { Parked: > 0, Settings.Overflow: not QueueOverflow.Reject }
             && queue.Settings is { MaxMessages: 0 } or { MaxBytes: not null };
 
+        // Rejected messages have used up what a packed queue has paid in advance. More of them would exceed the memory limit.
+        bool needsOperator = Reference.ViewOf(queue.Name)?.AwaitsMemory == true && (queue.Parked > 0 || HasDeadLetters(queue));
+
         // A consumer with a prefetch of 1 would get a long backlog with one commit for each message. Receives are faster.
         const int LongBacklog = 500;
         return ofConsumers.Length > 0 && queue.Ready < LongBacklog
@@ -177,7 +181,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
             : queue.Settings.DeadLetterStrategy != DeadLetterStrategy.Park && (HasDeadLetters(queue) || queue.Parked > 0)
                 ? ClientRequest.Of(new DeleteQueue(queue.Name))
-            : queue.Settings.IsStream ? ClientRequest.Of(new PurgeQueue(queue.Name))
+            : queue.Settings.IsStream || needsOperator ? ClientRequest.Of(new PurgeQueue(queue.Name))
             : queue.Ready + queue.Isolated > 0 ? new ClientRequest(Pop(queue.Name))
             : parksAgain || (HasDeadLetters(queue) && queue.Settings.DeadLetters is not null)
                 ? ClientRequest.Of(new ChangeQueue(queue.Name, new SettingChanges().SetDeadLetters(null)))
@@ -185,8 +189,13 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.MaxMessages, null)))
             : staysParked ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.Overflow, (long)QueueOverflow.Reject)))
+            : queue.Parked > 0 && LacksMemoryToRedrive(queue.Name)
+                ? ClientRequest.Of(new PurgeQueue(queue.Name) { IncludesParked = true })
             : queue is { Parked: > 0, Blocked: 0 } ? ClientRequest.Of(new RedriveQueue(queue.Name))
             : null;
+
+        bool LacksMemoryToRedrive(QueueName name) => Reference.State.Queues.Find(name) is { Messages.Packed: > 0 } packed
+            && Reference.State.CheckMemory(packed.Host, Footprint.Unpacked, Growth.Publish).IsRefused;
     }
 
     /// <summary>

@@ -35,7 +35,9 @@ internal sealed class StreamReaders(SimulatedCluster cluster, QueueName stream, 
         foreach ((Delivery delivery, MessageContent content) in (request as PendingMessages)?.Result.Value ?? [])
         {
             cluster.Findings.Checks++;
-            (Message message, long offset) = (delivery.Message, delivery.StreamOffset!.Value);
+
+            // Packing may end the sharing of a body. No client can see that.
+            (Message message, long offset) = (delivery.Message.Unshared(), delivery.StreamOffset!.Value);
             _seen.TryAdd((delivery.Queue, offset), message);
             ReadOnlyMemory<byte> payload = cluster.Model.Outputs.PayloadAt(node, message.Entry);
             cluster.Model.Outputs.RequireCommitted(node, message.Entry, "a message of a stream");

@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Disk;
@@ -178,7 +179,15 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
     /// </summary>
     private void CompareBodies(ReplicaFolder folder, ServerId server)
     {
-        EntryPart[] needed = [.. folder.Restored?.Live.In(new LogIndex(1), folder.Log.FirstIndex.Previous) ?? []];
+        // Not the parts of Live: after an erasure, they have zeros between the messages.
+        using EngineSnapshot? state = folder.Restored?.Machine.Capture();
+        EntryPart[] needed =
+        [
+            .. from message in state?.Messages(isExact: true).DistinctBy(each => (each.Entry, each.Offset)) ?? []
+               where message.Entry < folder.Log.FirstIndex.Value
+               orderby message.Entry, message.Offset
+               select new EntryPart(new LogIndex(message.Entry), (int)message.Offset, (int)message.Length),
+        ];
         var found = new List<ReadOnlyMemory<byte>>();
         folder.ReadParts(needed, found);
         CommittedLog committed = observations.HistoryOf(folder.Identity.Cluster).Committed;
