@@ -2,6 +2,7 @@ using System.CommandLine;
 using RaftMQ.Bench;
 using RaftMQ.Bench.Backlogs;
 using RaftMQ.Bench.Comparison;
+using RaftMQ.Bench.Corners;
 using RaftMQ.Bench.Flows;
 using RaftMQ.Bench.Micro;
 using RaftMQ.Bench.Mqtt;
@@ -11,6 +12,7 @@ var root = new RootCommand("Measures RaftMQ and other AMQP and MQTT brokers. Nee
     FlowCommand.Build(),
     CompareCommand.Build(),
     BacklogCommand.Build(),
+    CornersCommand.Build(),
     MqttCommand.Build(),
     MicroCommand.Build(),
 };
