@@ -123,7 +123,7 @@ public sealed record SearchMatch(string State, string Handle, string Id, string 
 /// <summary>One step of a search through the waiting messages of all queues.</summary>
 /// <param name="Matches">The matches of this step.</param>
 /// <param name="Searched">How many messages this step has examined.</param>
-/// <param name="Total">How many messages wait in the queues that the user may read.</param>
+/// <param name="Total">How many messages waited at the first step, in the queues that the user may read.</param>
 public sealed record SearchResponse(IReadOnlyList<SearchMatch> Matches, int Searched, long Total)
 {
     /// <summary>Send this as "after" to continue. Missing when the search is complete.</summary>

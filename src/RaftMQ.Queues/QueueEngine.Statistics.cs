@@ -74,6 +74,10 @@ public sealed partial class QueueEngine
     /// </summary>
     public IEnumerable<QueueView> QueueViews() => _state.Queues.InOrder.ToArray().Select(queue => new QueueView(queue, _state));
 
+    /// <summary>The queues of a virtual host by id, from an id on. Entries may be applied while you enumerate.</summary>
+    public IEnumerable<QueueView> QueueViews(uint virtualHost, uint fromId) =>
+        _state.Queues.Of(virtualHost, fromId).Select(queue => new QueueView(queue, _state));
+
     /// <summary>The queues with <see cref="QueueView.AwaitsFirstMessage"/>, from an index. Apply no entry meanwhile.</summary>
     public IEnumerable<QueueName> QueuesAwaitingFirstMessage(uint virtualHost) =>
         _state.Queues.AwaitingFirstMessage(virtualHost).Select(queue => queue.Name);

@@ -17,8 +17,8 @@ public sealed class MessageSearch(BrokerSession session, string text)
     /// <param name="after">The cursor of the previous step; null for the first step.</param>
     public async Task<SearchResponse> StepAsync(SearchCursor? after)
     {
-        MessageList[] all = await ListAsync();
-        var ahead = new Queue<MessageList>(all.Where(list => after is null || list.Start.CompareTo(after) >= 0));
+        var ahead = new Queue<MessageList>(await ListAsync(after));
+        long total = after?.Total ?? ahead.Sum(list => list.Count);
         MessageCursor? within = ahead.TryPeek(out MessageList? first) && first.Start.CompareTo(after) == 0 ? after!.Within : null;
         (List<SearchMatch> matches, int searched, long bytes) = ([], 0, 0);
         for (int lists = 0; lists < MaxLists && ahead.TryPeek(out MessageList? list); lists++)
@@ -37,9 +37,9 @@ public sealed class MessageSearch(BrokerSession session, string text)
             }
         }
 
-        return new SearchResponse(matches, searched, all.Sum(list => list.Count))
+        return new SearchResponse(matches, searched, total)
         {
-            Next = ahead.TryPeek(out MessageList? next) ? $"{next.Start with { Within = within }}" : null,
+            Next = ahead.TryPeek(out MessageList? next) ? $"{next.Start with { Within = within, Total = total }}" : null,
         };
     }
 
@@ -66,14 +66,19 @@ public sealed class MessageSearch(BrokerSession session, string text)
         ];
     }
 
-    private async Task<MessageList[]> ListAsync()
+    /// <summary>
+    /// The first step lists all queues, for the total. A later step lists only enough for itself and its cursor.
+    /// </summary>
+    private async Task<List<MessageList>> ListAsync(SearchCursor? from)
     {
         uint host = session.VirtualHost.Id;
         await session.RequireVisibleAsync(host);
-        List<MessageList> all = [];
+        List<MessageList> found = [];
         await session.ScanInStepsAsync(
-            state => state.QueueViews().Select(queue => queue.Name.VirtualHost == host ? ListsOf(queue) : []), all.AddRange);
-        return [.. all.Where(MayRead).OrderBy(list => (list.Start.QueueId, list.Start.State))];
+            state => state.QueueViews(host, from?.QueueId ?? 0).TakeWhile(_ => from is null || found.Count <= MaxLists)
+                .Select(ListsOf),
+            lists => found.AddRange(lists.Where(list => list.Start.CompareTo(from) >= 0 && MayRead(list))));
+        return found;
 
         // The search in an exchange checks the topic of each message.
         bool MayRead(MessageList list) => MqttQueues.HasWills(list.Queue) ? session.Caller.Role == UserRole.Admin
@@ -119,14 +124,19 @@ public sealed class MessageSearch(BrokerSession session, string text)
 /// <param name="Within">The last message that was examined in this queue and state; null for none.</param>
 public sealed record SearchCursor(uint QueueId, MessageState State, MessageCursor? Within)
 {
+    /// <summary>The <see cref="SearchResponse.Total"/> that the first step has counted.</summary>
+    public long Total { get; init; }
+
     /// <summary>Reads the result of <see cref="ToString"/>; null for any other text.</summary>
-    public static SearchCursor? Parse(string text) => text.Split('_') is [var first, var second, var third]
+    public static SearchCursor? Parse(string text) => text.Split('_') is [var first, var second, var third, var fourth]
+        && long.TryParse(fourth, NumberStyles.None, CultureInfo.InvariantCulture, out long total)
         && uint.TryParse(first, CultureInfo.InvariantCulture, out uint queueId)
         && Enum.TryParse(second, ignoreCase: true, out MessageState state)
-        && new SearchCursor(queueId, state, MessageCursor.Parse(third)) is var cursor && $"{cursor}" == text ? cursor : null;
+        && new SearchCursor(queueId, state, MessageCursor.Parse(third)) { Total = total } is var cursor
+        && $"{cursor}" == text ? cursor : null;
 
-    /// <summary>For example <c>3_ready_ready-0-3.0.17</c>.</summary>
-    public override string ToString() => $"{QueueId}_{State.ToString().ToLowerInvariant()}_{Within}";
+    /// <summary>For example <c>3_ready_ready-0-3.0.17_500</c>.</summary>
+    public override string ToString() => $"{QueueId}_{State.ToString().ToLowerInvariant()}_{Within}_{Total}";
 
     /// <summary>Compares only the queue and the state. Every cursor comes after null.</summary>
     internal int CompareTo(SearchCursor? other) => other is null ? 1 : (QueueId, State).CompareTo((other.QueueId, other.State));

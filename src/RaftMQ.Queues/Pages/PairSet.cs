@@ -30,9 +30,9 @@ internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
         TryGetFrom(first, second, out pair) && pair.First == first;
 
     /// <summary>The second values of the pairs that have this first value, in ascending order.</summary>
-    public IEnumerable<ulong> SecondsOf(ulong first)
+    public IEnumerable<ulong> SecondsOf(ulong first, ulong from = 0)
     {
-        for (ulong from = 0; TryGetFrom(first, from, out Pair pair) && pair.First == first; from = pair.Second + 1)
+        for (; TryGetFrom(first, from, out Pair pair) && pair.First == first; from = pair.Second + 1)
         {
             yield return pair.Second;
         }

@@ -332,10 +332,10 @@ internal sealed class Queue(
     /// Replaces the layers. If the expiry of the queue changes, the queue counts as used now. Otherwise the new setting could
     /// delete an idle queue at once.
     /// </summary>
-    public void Change(SettingLayers changed, long nowMs)
+    public void Change(SettingLayers changed, QueueSettings settings, long nowMs)
     {
         long formerExpiryMs = Settings.ExpiresUnusedMs;
-        (Layers, Settings) = (changed, changed.ToSettings(memory.Features));
+        (Layers, Settings) = (changed, settings);
         UsedAtMs = Settings.ExpiresUnusedMs == formerExpiryMs ? UsedAtMs : nowMs;
     }
 

@@ -61,7 +61,8 @@ internal sealed class QueueTable(EngineMemory memory)
         _byHost.TryGetWithin(host.Id, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
 
     /// <summary>The queues of a virtual host, also its delay queues, by id.</summary>
-    public IEnumerable<Queue> Of(uint virtualHost) => _byHost.SecondsOf(virtualHost).Select(id => _byId[(uint)id]);
+    public IEnumerable<Queue> Of(uint virtualHost, uint fromId = 0) =>
+        _byHost.SecondsOf(virtualHost, fromId).Select(id => _byId[(uint)id]);
 
     /// <summary>The queues of a virtual host that have <see cref="Queue.AwaitsFirstMessage"/>, by id.</summary>
     public IEnumerable<Queue> AwaitingFirstMessage(uint virtualHost) =>
@@ -149,10 +150,11 @@ internal sealed class QueueTable(EngineMemory memory)
     }
 
     /// <summary>Gives a queue other overrides or policies.</summary>
-    public static void Change(Queue queue, SettingLayers layers, EngineState state)
+    /// <param name="settings">The result of the layers, if it is known already.</param>
+    public static void Change(Queue queue, SettingLayers layers, EngineState state, QueueSettings? settings = null)
     {
         CountSize(queue, -1);
-        queue.Change(layers, state.NowMs);
+        queue.Change(layers, settings ?? layers.ToSettings(state.Features), state.NowMs);
         queue.LastRepeatableEntry = state.LastIndex;
         CountSize(queue, 1);
     }
