@@ -17,23 +17,39 @@ public sealed partial class QueueEngine
     /// </summary>
     public bool HasUnloadedTrash => _state.Trash.Unloaded.Count > 0;
 
-    /// <summary>An <see cref="EngineLimits.MaxTrashBytes"/> that evicts all such entries; null if there are none.</summary>
-    public long? RoomWithoutUnloadedTrash => HasUnloadedTrash ? _state.Trash.Unloaded.Min(entry => entry.DiskBytes) - 1 : null;
+    /// <summary>An <see cref="EngineLimits.MemoryCeilingBytes"/> that evicts all such entries; null if there are none.</summary>
+    public long? CeilingWithoutUnloadedTrash => !HasUnloadedTrash ? null
+        : TrashRoom.CeilingThatLeaves(_state, _state.Trash.Unloaded.Min(entry => entry.MemoryBytes) - 1);
 
     /// <summary>Evicts these entries without a log entry. Only for a state from which a new cluster begins.</summary>
     public void EvictUnloadedTrash()
     {
         foreach (TrashEntry entry in _state.Trash.Unloaded.ToArray())
         {
-            _state.Trash.Evict(entry, TrashState.Evicted);
+            if (entry.Removal.IsRoutine)
+            {
+                _state.Trash.Remove(entry);
+            }
+            else
+            {
+                _state.Trash.Evict(entry, TrashState.Evicted);
+            }
         }
     }
 
-    /// <summary>The entries whose messages a user has removed, and that were kept at first, but have lost their room.</summary>
-    public IEnumerable<TrashInfo> EvictedTrash() => _state.Trash.Hosts.SelectMany(host => host.Notices).OrderDescending()
-        .Select(id => _state.Trash.Find(id)!)
-        .Where(entry => entry is { WasEvictedEarly: true, Removal.User.IsEmpty: false })
-        .Where(entry => entry.Lost > 0 || entry.Removal.DeletedHost is not null).Select(InfoOf);
+    /// <summary>
+    /// The entries whose messages a user has removed, and that were kept at first, but have lost their room. The kept entry of a
+    /// deleted virtual host stands for those of its queues, with their lost messages.
+    /// </summary>
+    public IEnumerable<TrashInfo> EvictedTrash() =>
+        from host in _state.Trash.Hosts
+        from id in host.Notices
+        let entry = _state.Trash.Find(id)!
+        where entry.WasEvictedEarly && (entry.Lost > 0 || entry.Removal.DeletedHost is not null)
+        group entry.Lost by _state.Trash.OfDeletedHost(host.Ledger.Id) ?? entry into lost
+        where !lost.Key.Removal.User.IsEmpty
+        orderby lost.Key.Id descending
+        select InfoOf(lost.Key) with { Lost = lost.Sum() };
 
     public TrashUse TrashUseOf(uint virtualHost) => _state.Trash.Of(virtualHost)?.Use ?? default;
 

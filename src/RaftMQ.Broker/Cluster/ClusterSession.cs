@@ -93,11 +93,18 @@ public sealed class ClusterSession
     {
         if (upTo is null)
         {
-            await AuditAsync(UserRole.Admin, () => _session.ReadAsync(static _ => true).AsTask());
+            await AuditAsync(UserRole.Admin, () => Task.CompletedTask);
         }
 
         await _session.Caller.RequireAsync(UserRole.Admin, _session.Aborted);
-        return await _broker.Compactions.ContinueAsync(upTo ?? _session.LastIndex);
+        ulong last = await _session.ReadAsync(static state => state.LastIndex);
+        if (upTo > last)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, $"upTo is {upTo}, but the log ends at {last}", "send the value of the previous response"));
+        }
+
+        return await _broker.Compactions.ContinueAsync(upTo ?? last);
     }
 
     private async Task CopyBackupAsync(Stream output)

@@ -7,8 +7,8 @@ namespace RaftMQ.Broker.Trash;
 /// last, and each step can be repeated.
 /// </summary>
 /// <remarks>
-/// Bindings and permissions come after the messages, so that new messages do not overtake the old ones. The limits come last,
-/// because the virtual host may have been above them.
+/// Bindings come before the messages, because due messages and dead letters are routed at once. Permissions come after them, so
+/// that new messages do not overtake the old ones. The limits come last, because the virtual host may have been above them.
 /// </remarks>
 internal sealed class HostRestore(BrokerSession session, TrashInfo entry, bool renewsExpired)
 {
@@ -26,18 +26,20 @@ internal sealed class HostRestore(BrokerSession session, TrashInfo entry, bool r
             await session.ExecuteAsync(entry.Definitions.For(0).OfType<CreateVirtualHost>().Single(), name);
         }
 
+        // The cleanup of the old virtual host may have added definitions since the entry was read. Now it has ended.
+        TrashedDefinitions all = (await session.ReadAsync(state => state.FindTrash(entry.Id)) ?? entry).Definitions;
         await session.ExecuteAsync(new RestoreTrash(entry.Id, entry.Removal.Queue), $"{entry.Id}");
         await session.UseVirtualHostAsync(name);
         VirtualHostInfo host = session.VirtualHost;
-        var definitions = new DefinitionRestore(session, entry.Definitions.For(host.Id));
+        var definitions = new DefinitionRestore(session, all.For(host.Id));
         Policy[] policies =
             await session.ReadAsync(state => state.Policies().Where(each => each.VirtualHost == host.Id).ToArray());
         HashSet<(Utf8Text, bool)> existing = [.. policies.Select(each => (each.Name, each.IsOperator))];
         await definitions.RunAsync<SetPolicy>(set => !existing.Contains((set.Policy.Name, set.Policy.IsOperator)));
         await definitions.RunAsync<DeclareExchange>();
         await definitions.RunAsync<DeclareQueue>();
-        long messages = await RestoreMessagesAsync(host);
         int bindings = await definitions.RunAsync<Bind>();
+        long messages = await RestoreMessagesAsync(host);
         await RestoreAccessAsync(definitions, host.Id);
         await definitions.RunAsync<ChangeVirtualHostLimits>(_ => !host.Limits.Resources.Any());
         await session.ExecuteAsync(new EraseTrash(entry.Id, entry.Removal.Queue), $"{entry.Id}");

@@ -197,11 +197,15 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
         let host = queues!.Hosts.GetValueOrDefault(entry.Removal.Queue.VirtualHost)?.Host.Name.ToString()
         where host is not null
         let option = host == "/" ? "" : $" --vhost {ShellWord.Of(host)}"
+        let lost = Plural.Of(entry.Lost, "message")
+        let isPartly = entry.State == TrashState.Kept
+        let loss = isPartly ? $"can be undone only in part: the trash had no more room for {lost}"
+            : "can no longer be undone: the trash had no more room for it" + (entry.Lost == 0 ? "" : $" and its {lost}")
         select new OverviewProblem(
-            OverviewProblem.Warning, "trash-evicted",
-            $"the {TrashSession.TextOf(entry.Removal)} can no longer be undone: the trash had no more room for it"
-                + (entry.Lost == 0 ? "" : $" and its {Plural.Of(entry.Lost, "message")}"),
-            $"only a backup can help; to dismiss this warning: raftmq trash delete {entry.Id}{option}", Vhost: host)
+            OverviewProblem.Warning, "trash-evicted", $"the {TrashSession.TextOf(entry.Removal)} {loss}",
+            isPartly ? $"restore the rest now, if you need it: raftmq trash restore {entry.Id}"
+                : $"only a backup can help; to dismiss this warning: raftmq trash delete {entry.Id}{option}",
+            Vhost: host)
         {
             Title = "Erased early from the trash",
         };

@@ -31,7 +31,7 @@ internal sealed class Purging(
         bool isSameQueue = purge.QueueId == 0 || purge.QueueId == queue.Id;
         if (isSameQueue && purge is { IsPermanent: true, Below: 0 })
         {
-            trashing.EraseEarlier(queue.Name);
+            trashing.EraseEarlier(queue.Name, queue.Id);
         }
 
         TrashEntry? entry = !isSameQueue || purge.IsPermanent ? null

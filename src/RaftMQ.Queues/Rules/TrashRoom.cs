@@ -61,10 +61,13 @@ internal static class TrashRoom
         }
 
         HostTrash ofRoutine = trash.Hosts.MaxBy(host => host.Order.OfRoutine(scarce))!;
-        bool isEmpty = scarce == TrashResource.Entries && largest.Order.ContentsOf(first) == 0;
+        bool isEmpty = scarce == TrashResource.Entries && largest.Order.MessagesOf(first) == 0;
         bool goesAnyway = trash.Hosts.Sum(host => host.Order.OfOthers(scarce)) > shortage.Room;
         return trash.Find(isEmpty || goesAnyway || ofRoutine.Routine.Count == 0 ? first : ofRoutine.Routine.Min)!;
     }
+
+    /// <summary>The ceiling of the memory that leaves at most this much to the trash.</summary>
+    public static long CeilingThatLeaves(EngineState state, long trashBytes) => (state.MemoryBytes + trashBytes) / 3 * 4;
 
     private static long UseOf(HostTrash host, TrashResource resource) => resource switch
     {

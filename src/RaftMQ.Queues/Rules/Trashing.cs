@@ -126,10 +126,11 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
     /// entry collects the messages that the queue drops until it is within its limits again.
     /// </summary>
     /// <param name="policy">The name of the policy that was set or deleted; empty for other overrides.</param>
-    public void ChangeSettings(Queue queue, SettingLayers layers, Utf8Text policy = default)
+    /// <param name="settings">The result of the layers, if it is known already.</param>
+    public void ChangeSettings(Queue queue, SettingLayers layers, Utf8Text policy = default, QueueSettings? settings = null)
     {
         QueueSettings former = queue.Settings;
-        QueueTable.Change(queue, layers, state);
+        QueueTable.Change(queue, layers, state, settings);
         scope.Change(queue);
         if (state.Features.HasTrash && queue.Owner == 0 && !queue.Host.Info.IsDeleted
             && LimitsOf(former) != LimitsOf(queue.Settings) && IsDropping(queue))
@@ -153,7 +154,7 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
     public TrashEntry OpenRoutine(Removal removal, Queue source)
     {
         scope.Work += Work.Definition;
-        var entry = new TrashEntry(Trash.NextId++, removal) { IsOpen = true, State = TrashState.Kept };
+        TrashEntry entry = NewEntry(removal, isOpen: true, TrashState.Kept);
         entry.Queue = QueueLike(source, source.OwningUser, source.Name);
         Trash.Add(entry);
         return entry;
@@ -176,6 +177,7 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
     {
         if (entry.Queue?.Messages is { } messages)
         {
+            entry.RequireLoaded();
             scope.Work += Work.Copy;
             Store(messages, stored, origin, member);
         }
@@ -266,13 +268,20 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
     }
 
     /// <summary>Erases what the trash has of the queues with this name, because a purge or a deletion is permanent.</summary>
-    public void EraseEarlier(QueueName name)
+    /// <param name="purged">
+    /// The id of a purged queue. A purge needs only the read permission, so it spares what others have removed from earlier
+    /// queues.
+    /// </param>
+    public void EraseEarlier(QueueName name, uint? purged = null)
     {
         TrashEntry[] entries = state.Features.ErasesEarlierEntries ? EntriesOf(name.VirtualHost) : [];
         scope.Work += entries.Length * Work.Comparison;
         foreach (TrashEntry entry in entries.Where(each => each.Removal.Queue == name && each.Removal.DeletedHost is null))
         {
-            Remove(entry, EventCause.None);
+            if (purged is null || entry.Removal.QueueId == purged || entry.Removal.User == state.Events.Sender.User)
+            {
+                Remove(entry, EventCause.None);
+            }
         }
     }
 
@@ -370,7 +379,7 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         Removal removal, Queue source, long diskBytes, bool isOpen = true, TrashedBindings? bindings = null, bool isTaken = true)
     {
         scope.Work += Work.Definition;
-        var entry = new TrashEntry(Trash.NextId++, removal) { IsOpen = isOpen, State = TrashState.NotTaken };
+        TrashEntry entry = NewEntry(removal, isOpen, TrashState.NotTaken);
         if (isTaken && !TrashRoom.MayFit(state, diskBytes))
         {
             entry.State = TrashState.Evicted;
@@ -387,6 +396,9 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         LimitNotices(removal.Queue.VirtualHost, entry);
         return entry;
     }
+
+    private TrashEntry NewEntry(Removal removal, bool isOpen, TrashState first) =>
+        new(Trash.NextId++, removal) { IsOpen = isOpen, State = first, IsPackable = state.Features.PacksMessages };
 
     private Queue QueueLike(Queue source, ulong owningUser, QueueName name)
     {

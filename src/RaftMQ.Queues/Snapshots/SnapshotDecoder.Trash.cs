@@ -34,9 +34,9 @@ internal sealed partial class SnapshotDecoder
             IEnumerable<Step> records = Repeat(definitionCount, () => ReadDefinition(entry)).Concat(Repeat(
                 bindingCount, (ref PayloadReader reader) => bindings.Add(TrashedBindings.Read(ref reader, entry.Removal.Queue))));
 
-            // An open entry gets more messages, so it has to be loaded.
-            IEnumerable<Step> queue =
-                entry.State == TrashState.Kept ? TrashedQueue(entry, _lender?.Trash[i].Queue, loads: fits || entry.IsOpen) : [];
+            // An open entry gets more messages, so it has to be loaded. But a purge may have been interrupted.
+            bool loads = fits || entry is { IsOpen: true, Removal.Cause: not TrashCause.Purged };
+            IEnumerable<Step> queue = entry.State == TrashState.Kept ? TrashedQueue(entry, _lender?.Trash[i].Queue, loads) : [];
             foreach (Step step in records.Concat(queue))
             {
                 yield return step;
@@ -56,8 +56,8 @@ internal sealed partial class SnapshotDecoder
     }
 
     /// <summary>
-    /// A sixteenth of the limit stays free for what follows the trash in the snapshot, such as keys and users. No entry takes the
-    /// last eighth of the remaining room, so that smaller entries still fit after it.
+    /// A sixteenth of the limit stays free for what follows the trash in the snapshot, such as keys and users. Large entries
+    /// leave a further sixteenth to the small entries after them.
     /// </summary>
     private bool Fits(long entryBytes)
     {
@@ -66,8 +66,8 @@ internal sealed partial class SnapshotDecoder
             return true;
         }
 
-        long room = limit.MaxBytes - (limit.MaxBytes / 16) - (_state.MemoryBytesWithTrash - _unloadedBytes);
-        return entryBytes <= room - (room / 8);
+        long reserve = limit.MaxBytes / (entryBytes < limit.MaxBytes / 256 ? 16 : 8);
+        return _state.MemoryBytesWithTrash - _unloadedBytes + entryBytes <= limit.MaxBytes - reserve;
     }
 
     private void ReadDefinition(TrashEntry entry)
@@ -91,6 +91,6 @@ internal sealed partial class SnapshotDecoder
 
         _isSkipping = false;
         _unloadedBytes += loads ? 0 : _state.MemoryBytesWithTrash - bytesBefore;
-        entry.IsUnloaded = !loads && entry.Queue.Messages.Count > 0;
+        entry.IsUnloaded = !loads && (entry.Queue.Messages.Count > 0 || entry.IsOpen);
     }
 }

@@ -15,6 +15,9 @@ internal enum TrashResource
 /// </summary>
 internal sealed class EvictionOrder
 {
+    /// <summary>A program can declare its definitions again. So one message weighs more than any number of them.</summary>
+    private const long ContentsOfMessage = 1 << 20;
+
     private readonly Dictionary<uint, Weight> _weights = [];
     private readonly SortedSet<(long Rank, uint Id)> _byMemory = [];
     private readonly SortedSet<(long Rank, uint Id)> _byDisk = [];
@@ -31,15 +34,15 @@ internal sealed class EvictionOrder
     /// <summary>How much of a resource the other entries use at least.</summary>
     public long OfOthers(TrashResource scarce) => _others.Of(scarce);
 
-    /// <summary>The messages, bindings and definitions of an entry.</summary>
-    public long ContentsOf(uint id) => _weights[id].Contents;
+    public long MessagesOf(uint id) => _weights[id].Contents / ContentsOfMessage;
 
     /// <summary>Adds an entry, or moves it to its new place.</summary>
     /// <param name="otherMessages">The messages of other entries that are lost together with this entry.</param>
     public void Set(TrashEntry entry, long otherMessages)
     {
         Remove(entry.Id);
-        long contents = entry.Queue!.Messages.Count + entry.Bindings.All.Count + entry.Definitions.Count + otherMessages;
+        long contents = ((entry.Queue!.Messages.Count + otherMessages) * ContentsOfMessage)
+            + Math.Min(entry.Bindings.All.Count + entry.Definitions.Count, ContentsOfMessage - 1);
         var weight = new Weight(entry.MemoryBytes, entry.DiskBytes, contents, entry.Removal.IsRoutine);
         _weights.Add(entry.Id, weight);
         if (weight.IsRoutine)

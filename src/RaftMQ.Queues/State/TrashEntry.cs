@@ -41,6 +41,11 @@ internal sealed class TrashEntry(uint id, Removal removal)
     /// <inheritdoc cref="TrashInfo.IsOpen"/>
     public bool IsOpen { get; set; }
 
+    /// <summary>
+    /// False for an entry of cluster version 3. Packing it later would need its messages, which a node may lack.
+    /// </summary>
+    public bool IsPackable { get; init; }
+
     /// <inheritdoc cref="TrashInfo.Lost"/>
     public long Lost { get; set; }
 
@@ -56,7 +61,7 @@ internal sealed class TrashEntry(uint id, Removal removal)
     /// <summary>The <see cref="QueueEvent.Trash"/> of a message that the entry takes now.</summary>
     public uint IdIfKept => Queue is null ? 0 : id;
 
-    public TrashRecord Record => new(id, removal, State, IsOpen, Lost, Restored);
+    public TrashRecord Record => new(id, removal, State, IsOpen, IsPackable, Lost, Restored);
 
     /// <summary>Call this before a rule reads or changes single messages.</summary>
     /// <exception cref="TrashNotLoadedException">The entry <see cref="IsUnloaded"/>.</exception>
@@ -70,7 +75,8 @@ internal sealed class TrashEntry(uint id, Removal removal)
 }
 
 /// <summary>The scalars of a <see cref="TrashEntry"/>.</summary>
-internal readonly record struct TrashRecord(uint Id, Removal Removal, TrashState State, bool IsOpen, long Lost, long Restored)
+internal readonly record struct TrashRecord(
+    uint Id, Removal Removal, TrashState State, bool IsOpen, bool IsPackable, long Lost, long Restored)
 {
     /// <summary>An upper bound for the encoded size with the numbers that follow. No address needs all its 255 bytes.</summary>
     public const int MaxEncodedBytes = Removal.MaxEncodedBytes + 32;
@@ -80,16 +86,22 @@ internal readonly record struct TrashRecord(uint Id, Removal Removal, TrashState
         writer.Number(Id);
         Removal.Write(writer);
         writer.Number((long)State);
-        writer.Flag(IsOpen);
+        writer.Flags(IsOpen, IsPackable);
         writer.Number(Lost);
         writer.Number(Restored);
     }
 
-    public static TrashRecord Read(ref PayloadReader reader) => new(
-        reader.SmallNumber(), Removal.Read(ref reader), (TrashState)reader.Number((long)TrashState.NotTaken), reader.Flag(),
-        reader.Number(long.MaxValue), reader.Number(long.MaxValue));
+    public static TrashRecord Read(ref PayloadReader reader)
+    {
+        uint id = reader.SmallNumber();
+        Removal removal = Removal.Read(ref reader);
+        var state = (TrashState)reader.Number((long)TrashState.NotTaken);
+        (bool isOpen, bool isPackable) = reader.Flags();
+        return new(id, removal, state, isOpen, isPackable, reader.Number(long.MaxValue), reader.Number(long.MaxValue));
+    }
 
-    public TrashEntry Restore() => new(Id, Removal) { State = State, IsOpen = IsOpen, Lost = Lost, Restored = Restored };
+    public TrashEntry Restore() =>
+        new(Id, Removal) { State = State, IsOpen = IsOpen, IsPackable = IsPackable, Lost = Lost, Restored = Restored };
 }
 
 /// <summary>The bindings of a deleted queue. They name their exchanges, which may be deleted, too. Immutable.</summary>

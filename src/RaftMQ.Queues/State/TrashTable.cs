@@ -172,7 +172,7 @@ internal sealed class TrashTable
         entry.Captured = null;
         _changed.Add(entry);
         RankAgain(entry);
-        if (entry.Queue?.Messages.NeedsPacking == true)
+        if (entry is { IsPackable: true, Queue.Messages.NeedsPacking: true })
         {
             _toPack.Add(entry.Id);
         }

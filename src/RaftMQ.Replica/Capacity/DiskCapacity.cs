@@ -71,10 +71,6 @@ internal sealed class DiskCapacity(ReplicaContext context)
         get
         {
             QueueEngine queues = context.Machine;
-            if (queues.RoomWithoutUnloadedTrash is { } withoutUnloaded)
-            {
-                return withoutUnloaded;
-            }
 
             // FreeBytes is half of the free space already.
             long room = Math.Max(IsFull ? 0 : FreeBytes, _space.SegmentBytes / LeastTrashRoomShare);

@@ -21,7 +21,12 @@ internal sealed class MemoryLimit(ReplicaContext context, DiskCapacity disk)
 
     /// <summary>What this node tells its leader. A ceiling is more urgent, and makes the trash shrink, too.</summary>
     public LimitReached Shortage =>
-        Ceiling == default && disk.TrashRoomBytes is { } room ? new(NodeLimit.TrashRoom, room) : Ceiling;
+        LowestCeiling == default && disk.TrashRoomBytes is { } room ? new(NodeLimit.TrashRoom, room) : LowestCeiling;
+
+    private LimitReached LowestCeiling =>
+        context.Machine.CeilingWithoutUnloadedTrash is { } bytes && bytes < BytesOf(Ceiling, NodeLimit.Heap)
+            ? new LimitReached(NodeLimit.Heap, bytes)
+            : Ceiling;
 
     /// <summary>The first measurement fixes the ceiling. Otherwise each further one would add its headroom.</summary>
     public void OnPressure(HeapPressureInput pressure) => Ceiling = pressure.HeadroomBytes switch
@@ -57,7 +62,7 @@ internal sealed class MemoryLimit(ReplicaContext context, DiskCapacity disk)
 
         EngineLimits current = context.Machine.Limits;
         long budget = Math.Min(context.Options.MemoryBudgetBytes, NoLimit);
-        long ceiling = BytesOf(Ceiling, NodeLimit.Heap);
+        long ceiling = BytesOf(LowestCeiling, NodeLimit.Heap);
         long room = disk.TrashRoomBytes ?? NoLimit;
         foreach (PeerProgress peer in context.Core.Peers)
         {

@@ -258,7 +258,8 @@ public sealed class TrashingTests
         Apply(BatchWriter.Alone(new OpenRun(1, 0, 1)));
         for (ulong batch = 1; batch <= 10_010; batch++)
         {
-            IOperation[] filling = batch == 1 ? [new Publish(MessageContent.For(Orders, default))] : [];
+            IOperation[] filling =
+                batch == 1 ? [new Publish(MessageContent.For(Orders, default))] : [BindTo("amq.direct"), BindTo("amq.topic")];
             Array.ForEach(
                 [declare, .. filling, new DeleteQueue(Orders)], (IOperation each) => writer.TryAdd(Request.Encode(each)));
             Apply(writer.Complete(1, batch));
@@ -267,6 +268,8 @@ public sealed class TrashingTests
         Apply(BatchWriter.Alone(new AdvanceTime()));
 
         (engine.TrashUse.Entries, engine.TrashUse.Messages).ShouldBe((10_000, 1));
+
+        static Bind BindTo(string exchange) => new(0, Utf8Text.Of(exchange), Utf8Text.Of("orders"), default);
 
         void Apply(byte[] payload) => engine.Apply(new CommittedEntry(engine.LastIndex + 1, 1_000, payload), results);
     }

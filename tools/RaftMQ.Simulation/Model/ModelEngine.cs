@@ -100,6 +100,9 @@ internal sealed class ModelEngine
     /// <summary>The id of the run that sent the current batch; 0 if the batch belongs to no run.</summary>
     public uint Run { get; private set; }
 
+    /// <summary>The sender of the current request.</summary>
+    internal Utf8Text User { get; private set; }
+
     public ulong Index => _entry.Index;
 
     public long NowMs => _entry.TimeMs;
@@ -129,8 +132,10 @@ internal sealed class ModelEngine
             return Results;
         }
 
-        foreach (Request request in batch)
+        for (var requests = batch.GetEnumerator(); requests.MoveNext();)
         {
+            Request request = requests.Current;
+            User = requests.Sender.User.Copy();
             if (results.IsCut && request.Place == results.Requests.Count)
             {
                 Record("is followed by a cut");

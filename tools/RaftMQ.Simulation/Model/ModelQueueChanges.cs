@@ -134,7 +134,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         ulong below = purge.Below == 0 ? queue!.NextSequence : purge.Below;
         if (purge is { IsPermanent: true, Below: 0 })
         {
-            engine.Trash.EraseEarlier(queue!.Name);
+            engine.Trash.EraseEarlier(queue!.Name, queue.Id);
         }
 
         (int count, bool isMoreLeft) = queue!.Purge(below, purge.IncludesParked, purge.IsPermanent);

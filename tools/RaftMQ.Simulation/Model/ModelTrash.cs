@@ -18,6 +18,8 @@ internal sealed record ModelTrashEntry(uint Id, TrashCause Cause, ModelQueue Sou
     /// <summary>See <see cref="Removal.DeletedHost"/>.</summary>
     public uint? DeletedHost => Cause == TrashCause.VirtualHostDeleted && Source.Id == 0 ? (uint)Below : null;
 
+    public Utf8Text User { get; init; }
+
     public TrashState State { get; set; }
 
     public bool IsOpen { get; set; } = true;
@@ -89,8 +91,9 @@ internal sealed class ModelTrash(ModelEngine engine)
             ?? (isUnasked && !isPermanent && queue.Messages.Count > 0 ? OpenRoutine(queue, TrashCause.QueueEnded) : null);
     }
 
-    public void EraseEarlier(QueueName name) =>
-        Entries.RemoveAll(each => engine.Features.ErasesEarlierEntries && each.Name == name && each.DeletedHost is null);
+    public void EraseEarlier(QueueName name, uint? purged = null) => Entries.RemoveAll(each =>
+        engine.Features.ErasesEarlierEntries && each.Name == name && each.DeletedHost is null
+        && (purged is null || each.Source.Id == purged || each.User == engine.User));
 
     /// <summary>Called before the virtual host is marked as deleted. The model does not keep the definitions.</summary>
     public void OnDeleting(VirtualHostInfo host)
@@ -290,7 +293,7 @@ internal sealed class ModelTrash(ModelEngine engine)
 
     private ModelTrashEntry Open(ModelQueue queue, TrashCause cause, ulong below)
     {
-        var entry = new ModelTrashEntry(++_lastId, cause, queue, engine.NowMs, below);
+        var entry = new ModelTrashEntry(++_lastId, cause, queue, engine.NowMs, below) { User = engine.User };
         entry.State = queue.Id != 0 && !Takes(queue) ? TrashState.NotTaken
             : MayLackRoom && engine.EvictedTrash.Contains(entry.Id) ? TrashState.Evicted
             : TrashState.Kept;

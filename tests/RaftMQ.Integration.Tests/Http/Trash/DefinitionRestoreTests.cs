@@ -71,6 +71,41 @@ public sealed class DefinitionRestoreTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_delayed_message_that_has_become_due_meanwhile_reaches_its_queue()
+    {
+        await SucceedsAsync(_service.Put(
+            "/api/exchanges/shop/later", """{"type": "x-delayed-message", "arguments": {"x-delayed-type": "fanout"}}"""));
+        await SucceedsAsync(_service.Post("/api/bindings/shop/e/later/q/empty", "{}"));
+        await SucceedsAsync(_service.Post(
+            "/v1/exchanges/later/messages?vhost=shop", """{"body": "due", "headers": {"x-delay": 1000}}"""));
+        uint entry = await DeleteAsync("/v1/vhosts/shop");
+        await _service.SkipTimeAsync(2_000);
+
+        await SucceedsAsync(_service.Post($"/v1/trash/{entry}/restore"));
+
+        await _service.SkipTimeAsync(1);
+        (await BodiesAsync("empty")).ShouldBe(["due"]);
+    }
+
+    [Fact]
+    public async Task A_permanent_purge_of_a_reader_spares_the_earlier_queue_that_another_user_has_deleted()
+    {
+        await SucceedsAsync(_service.Put("/v1/users/ann/permissions/shop", """{"configure": "", "write": "", "read": ".*"}"""));
+        uint entry = await DeleteAsync("/v1/queues/orders?vhost=shop");
+        await SucceedsAsync(_service.Put("/v1/queues/orders?vhost=shop", "{}"));
+
+        _service.Login = "ann:long enough";
+        await SucceedsAsync(_service.Post("/v1/queues/orders/purge?vhost=shop&permanent=true"));
+
+        _service.Login = "guest:guest";
+        (await _service.Get($"/v1/trash/{entry}?vhost=shop")).Json.GetProperty("messages").GetInt32().ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_compaction_beyond_the_end_of_the_log_is_refused() =>
+        (await _service.Post("/v1/cluster/compaction?upTo=999999999")).Status.ShouldBe(400);
+
+    [Fact]
     public async Task Only_an_administrator_sees_and_restores_a_deleted_virtual_host()
     {
         uint entry = await DeleteAsync("/v1/vhosts/shop");

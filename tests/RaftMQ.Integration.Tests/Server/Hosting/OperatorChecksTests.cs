@@ -105,6 +105,6 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
         (await EndOf(StartProgram("grep", "-r", "top-secret", file.Folder))).ShouldBe(1);
     }
 
-    private async Task<int> VersionAsync() =>
-        (int)JsonNode.Parse(await Client.GetStringAsync("/v1/cluster", Cancelled))!["version"]!;
+    private async Task<int?> VersionAsync() =>
+        (int?)JsonNode.Parse(await Client.GetStringAsync("/v1/cluster", Cancelled))!["clusterVersion"];
 }
