@@ -199,16 +199,18 @@ internal sealed class EventEmitter(EngineState state)
 
     /// <param name="former">The policy that has applied until now; null for none.</param>
     /// <param name="policy">The policy that applies now; null for none.</param>
-    public void OnChanged(Queue queue, Policy? former, Policy? policy) => Sink?.Record(Of(EventKind.Changed, queue) with
+    /// <param name="more">How many further queues change with this one, but get no event.</param>
+    public void OnChanged(Queue queue, Policy? former, Policy? policy, int more)
     {
-        Cause = EventCause.Policy,
-        Settings = Utf8Text.Of((former?.Name, policy?.Name) switch
+        string change = (former?.Name, policy?.Name) switch
         {
             (null, var added) => $"the policy {added} applies",
             (var removed, null) => $"the policy {removed} no longer applies",
             var (old, now) => old == now ? $"the policy {now} is different" : $"the policy {now} applies instead of {old}",
-        }),
-    });
+        };
+        string others = more == 0 ? "" : $"; the policy of {more} more queues has changed, too";
+        Sink?.Record(Of(EventKind.Changed, queue) with { Cause = EventCause.Policy, Settings = Utf8Text.Of(change + others) });
+    }
 
     /// <summary>Called while the queue still has its messages.</summary>
     public void OnDeleted(Queue queue, EventCause cause)

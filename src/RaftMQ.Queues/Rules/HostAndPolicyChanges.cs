@@ -4,6 +4,8 @@ internal sealed class HostAndPolicyChanges(
     EngineState state, RequestScope scope, AccountChanges accounts, Cleanup cleanup, Trashing trashing,
     DefinitionTrashing definitions)
 {
+    private const int MaxPolicyEvents = 100;
+
     public RequestResult Execute(in RecordImport record)
     {
         scope.Work += Work.Definition + (record.Fingerprints.Length / 1024);
@@ -166,14 +168,7 @@ internal sealed class HostAndPolicyChanges(
 
         state.Policies.Replace(former, policy);
         scope.Work += settingSteps;
-        foreach ((Queue queue, Policy? found) in queues)
-        {
-            SettingLayers layers = queue.Layers;
-            state.Events.OnChanged(queue, isOperator ? layers.OperatorPolicy : layers.Policy, found);
-            layers = isOperator ? layers with { OperatorPolicy = found } : layers with { Policy = found };
-            trashing.ChangeSettings(queue, layers, (policy ?? former)!.Name);
-        }
-
+        ChangePolicies(queues, (policy ?? former)!);
         exchanges.ForEach(each => state.Topology.SetPolicy(each.Item, each.Policy));
         state.Topology.ForgetRoutes();
         return default;
@@ -196,5 +191,33 @@ internal sealed class HostAndPolicyChanges(
 
             return changed;
         }
+    }
+
+    /// <summary>
+    /// This step must stay short for the most queues that the work limit allows. So queues with equal layers share their
+    /// settings, and only the first queues get an event of their own.
+    /// </summary>
+    private void ChangePolicies(List<(Queue Queue, Policy? Policy)> queues, Policy cause)
+    {
+        (SettingLayers Before, SettingLayers After, QueueSettings Settings)? last = null;
+        foreach ((int index, (Queue queue, Policy? found)) in queues.Index())
+        {
+            SettingLayers before = queue.Layers;
+            if (index < MaxPolicyEvents)
+            {
+                int more = index == MaxPolicyEvents - 1 ? queues.Count - MaxPolicyEvents : 0;
+                state.Events.OnChanged(queue, cause.IsOperator ? before.OperatorPolicy : before.Policy, found, more);
+            }
+
+            if (last is not { } known || !known.Before.IsSameAs(before) || !ReferenceEquals(PolicyIn(known.After), found))
+            {
+                SettingLayers after = cause.IsOperator ? before with { OperatorPolicy = found } : before with { Policy = found };
+                last = (before, after, after.ToSettings(state.Features));
+            }
+
+            trashing.ChangeSettings(queue, last.Value.After, cause.Name, last.Value.Settings);
+        }
+
+        Policy? PolicyIn(SettingLayers layers) => cause.IsOperator ? layers.OperatorPolicy : layers.Policy;
     }
 }

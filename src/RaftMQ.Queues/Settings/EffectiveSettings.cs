@@ -36,6 +36,11 @@ public sealed record SettingLayers(QueueDeclaration Declaration)
         Overrides = Overrides.Then(overrides, row => row.IsOf(Declaration.Type) && removed?.Contains(row.Setting) != true),
     };
 
+    /// <summary>A fast test for equal layers. It compares the policies by reference, which is enough within one state.</summary>
+    internal bool IsSameAs(SettingLayers other) => ReferenceEquals(Policy, other.Policy)
+        && ReferenceEquals(OperatorPolicy, other.OperatorPolicy) && Overrides.Equals(other.Overrides)
+        && Declaration.Equals(other.Declaration);
+
     /// <summary>Computes the effective settings. Queues with only a declaration share the result.</summary>
     public QueueSettings ToSettings() => this is { Overrides.IsEmpty: true, Policy: null, OperatorPolicy: null }
         ? Declaration.Settings
