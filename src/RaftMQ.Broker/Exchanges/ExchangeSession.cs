@@ -191,6 +191,17 @@ public sealed class ExchangeSession(BrokerSession session)
             state => BindingsOf(state, query, includeImplicit: query.Id is null).FirstOrDefault(query.Matches));
     }
 
+    /// <summary>The first binding of a query that matches a filter, or null. It may be one of the default exchange.</summary>
+    public async Task<BindingInfo?> FindBindingAsync(BindingQuery query, Func<BindingInfo, bool> filter)
+    {
+        await session.RequireVisibleAsync(query.VirtualHost);
+        BindingInfo? found = null;
+        await session.ScanInStepsAsync(
+            state => BindingsOf(state, query, includeImplicit: true),
+            each => found ??= query.Matches(each) && filter(each) ? each : null, isLarge: false);
+        return found;
+    }
+
     private static IEnumerable<BindingInfo> BindingsOf(QueueEngine state, BindingQuery query, bool includeImplicit)
     {
         if (!includeImplicit || query is { Source.IsEmpty: false } or { Target.IsExchange: true })

@@ -99,17 +99,17 @@ internal static class BindingRoutes
     {
         string key = context.RouteText("key");
         BindingQuery between = QueryOf(context, (await context.HostAsync()).Id);
-        string[] routingKeys = [key == "~" ? "" : WebUtility.UrlDecode(key), key.Replace('+', ' '), key];
-        List<BindingQuery> queries = [.. routingKeys.Distinct().Select(each => between with { PlainKey = Utf8Text.Of(each) })];
-        if (key.Contains('~') && uint.TryParse(key.Split('~')[^1], CultureInfo.InvariantCulture, out uint id))
+        BindingQuery named = key.Split('~') is [_, var number] && uint.TryParse(number, CultureInfo.InvariantCulture, out uint id)
+            ? between with { Id = id }
+            : between with { PlainKey = Utf8Text.Of(key == "~" ? "" : WebUtility.UrlDecode(key)) };
+        ExchangeSession exchanges = context.Session().Exchanges;
+        if (await exchanges.FindBindingAsync(named) is { } found && QueueJson.KeyOf(found) == key)
         {
-            queries.Add(between with { Id = id });
+            return found;
         }
 
-        BindingInfo[] found =
-            [.. (await Task.WhenAll(queries.Select(context.Session().Exchanges.FindBindingAsync))).OfType<BindingInfo>()];
-        return Array.Find(found, binding => QueueJson.KeyOf(binding) == key)
-            ?? Array.Find(found, binding => Uri.UnescapeDataString(QueueJson.KeyOf(binding)) == key
+        // A decoded key is ambiguous, so no index can find it.
+        return await exchanges.FindBindingAsync(between, binding => Uri.UnescapeDataString(QueueJson.KeyOf(binding)) == key
                 || (binding.Arguments.IsEmpty && binding.RoutingKey.ToString() == key))
             ?? throw ManagementPaths.NotFound("no such binding");
     }

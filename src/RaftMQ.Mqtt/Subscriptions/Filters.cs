@@ -122,6 +122,8 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
             }
         }
 
+        identifiers.Sort();
+
         // Another member of a shared subscription may have passed the message on.
         foreach (SharedSubscription shared in _shared.Values)
         {
