@@ -79,8 +79,8 @@ internal static class ChangePreview
 
     /// <summary>An incomplete preview counts, because the change may do anything.</summary>
     public static bool IsDestructive(PreviewResponse preview) =>
-        preview is not { Complete: true, Dropped: 0, Expiring: null, Overdue: null, Final: null }
-            or not { PasswordsReplaced: 0, RightsNarrowed: 0 };
+        preview is not { Complete: true, Dropped: 0, Expiring: null, Overdue: null, PasswordsReplaced: 0, RightsNarrowed: 0 }
+        || ErasesTrash(preview);
 
     /// <inheritdoc cref="Confirmation.Require"/>
     public static void Confirm(ApiCall call, PreviewResponse preview)
@@ -96,12 +96,14 @@ internal static class ChangePreview
     public static string TextOf(PreviewResponse preview) =>
         string.Join('\n', LinesOf(preview, PreviewResponse.MaxChanges).Append(preview.Summary));
 
+    private static bool ErasesTrash(PreviewResponse preview) => preview.Changes.Any(change => change.Kind == "trash entry");
+
     /// <summary>A node that has no memory for a preview must still be able to purge.</summary>
     private static string UndoOf(ApiReply<PreviewResponse> reply) => (reply.Kind == ReplyKind.Done ? reply.Value : null) switch
     {
         { Final: true, Permanent: { } lost } preview => $"; {Plural.Of(lost, "message")} will be lost permanently"
-            + (preview.Changes.Any(change => change.Kind == "trash entry") ? ", including earlier ones in the trash" : ""),
-        { Final: true } => "; this cannot be undone",
+            + (ErasesTrash(preview) ? ", including earlier ones in the trash" : ""),
+        { Final: true } => "; the trash cannot undo all of this",
         null or { Complete: false } => "; the node could not find out whether this can be undone",
         _ => "",
     };

@@ -100,6 +100,7 @@ public sealed partial class QueueEngine
         Lost = entry.Lost,
         Restored = entry.Restored,
         Layers = entry.Queue?.Layers,
+        IsPaused = entry.Queue?.IsPaused == true,
         Bindings = entry.Bindings.All,
         Definitions = entry.Definitions,
         Offsets = (entry.Queue?.Offsets ?? StoredOffsets.None).ByName,

@@ -38,6 +38,7 @@ internal sealed class HostRestore(BrokerSession session, TrashInfo entry, bool r
         await definitions.RunAsync<SetPolicy>(set => !existing.Contains((set.Policy.Name, set.Policy.IsOperator)));
         await definitions.RunAsync<DeclareExchange>();
         await definitions.RunAsync<DeclareQueue>();
+        await definitions.RunAsync<PauseQueue>();
         int bindings = await definitions.RunAsync<Bind>();
         long messages = await RestoreMessagesAsync(host);
         await RestoreAccessAsync(definitions, host.Id);

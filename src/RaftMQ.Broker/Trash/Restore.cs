@@ -69,6 +69,12 @@ internal sealed class Restore(BrokerSession session, TrashInfo entry, RestoreTra
             _isCreated = await TryDeclareAsync(missing);
         }
 
+        if (_isCreated && entry.IsPaused)
+        {
+            await session.ExecuteAsync(new PauseQueue(Target, IsPaused: true), $"{Target}");
+            _notes.Enqueue("the queue is paused, as it was before");
+        }
+
         try
         {
             await MoveMessagesAsync();

@@ -38,7 +38,9 @@ internal static class CompactCommand
                 reply = await call.Api.CompactAsync(reply.Value.UpTo, call.Cancellation);
             }
 
-            call.Print(reply, "done; the files of the nodes have no erased message any more, but older backups may");
+            call.Print(
+                reply,
+                "done; the nodes have no erased message any more, except its id in the journal; older backups may have it");
         });
     }
 

@@ -59,6 +59,14 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
         }
 
         RequireAddress(plan.Peers.Listen!, Settings.PeerListen);
+        if (InForce is not null && PeerPortOf(InForce) == InForce.Peers.Listen?.Port && PeerPortOf(plan) is { } port
+            && port != plan.Peers.Listen!.Port)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"{Settings.PeerListen} is now {plan.Peers.Listen}, but the other nodes use the port {port}");
+        }
+
         bool hasData = RequireOwnData(plan);
         int? version = running is null && hasData ? ReadClusterVersion(plan) : running?.Features.Version;
         if (version > 0 && plan.Node.Replica.Understands.Validate(version.Value) is { } tooNew)
@@ -75,6 +83,11 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
         await CheckDefinitionsAsync(plan, running, hasData, cancellation);
         return loaded.Warnings.Concat(plan.ListenWarnings);
     }
+
+    /// <summary>The port of the node's own address among the members. Behind a port mapping, it listens on another.</summary>
+    private static int? PeerPortOf(NodePlan plan) =>
+        plan.Node.Members.Where(member => member.Node == plan.Node.Node)
+            .Select(member => int.TryParse(member.PeerAddress.Split(':')[^1], out int port) ? port : (int?)null).FirstOrDefault();
 
     private static int? ReadClusterVersion(NodePlan plan)
     {

@@ -118,7 +118,7 @@ internal static class UserCommand
 
             if (!call.Get(yes))
             {
-                call.Confirm($"the user {call.Get(name)} will be removed with all permissions and tokens");
+                call.Confirm($"the user {call.Get(name)} will be removed permanently, with all permissions and tokens");
             }
 
             UserText.PrintDeleted(call, await call.Api.DeleteUserAsync(call.Get(name), call.Cancellation), "removed");

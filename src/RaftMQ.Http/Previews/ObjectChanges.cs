@@ -31,7 +31,10 @@ internal sealed record ObjectChange(ChangeAction Action, string Kind, string Nam
     /// <summary>Whether the object is deleted, is meant to last, and cannot be restored from the trash.</summary>
     public bool IsLost { get; init; }
 
-    public bool IsFinal => IsLost || Permanent > 0;
+    /// <summary>What the trash will not bring back of an object that is not <see cref="IsLost"/> now; null for nothing.</summary>
+    public string? PartialLoss { get; init; }
+
+    public bool IsFinal => IsLost || Permanent > 0 || PartialLoss is not null;
 
     /// <inheritdoc cref="QueueEffect.RefusesPublishes"/>
     public bool RefusesPublishes { get; init; }
@@ -40,7 +43,7 @@ internal sealed record ObjectChange(ChangeAction Action, string Kind, string Nam
     public long? OverdueWaitMs { get; init; }
 
     public bool IsHarmful =>
-        Dropped + Expiring > 0 || ReplacesPassword || NarrowsRights || IsLost || RefusesPublishes || OverdueWaitMs is not null;
+        Dropped + Expiring > 0 || ReplacesPassword || NarrowsRights || IsFinal || RefusesPublishes || OverdueWaitMs is not null;
 
     public long DeadLettered { get; init; }
 
@@ -66,7 +69,8 @@ internal sealed class ObjectChanges(Effects effects, BrokerSession session)
         .ToDictionary(host => host.Id, host => $"{host.Name}");
 
     public IEnumerable<ObjectChange> All() =>
-        OfHosts().Concat(OfCluster()).Concat(session.Caller.Role == UserRole.Admin ? OfAccounts() : []).OfType<ObjectChange>();
+        OfHosts().Concat(OfCluster()).Concat(session.Caller.Role == UserRole.Admin ? OfAccounts() : []).OfType<ObjectChange>()
+            .Select(WithLoss);
 
     private static ObjectChange Of<T>(Difference<T> difference, string kind, string name, Func<T, Values>? valuesOf = null)
         where T : class => difference switch
@@ -114,6 +118,11 @@ internal sealed class ObjectChanges(Effects effects, BrokerSession session)
     private static bool Narrows(User before, User after) =>
         after.Role < before.Role || (before.Tags is null && after.Tags is not null)
         || (before.Tags ?? "").Split(',').Intersect(TagsWithRights).Except((after.Tags ?? "").Split(',')).Any();
+
+    /// <summary>The trash takes a binding, a policy or a permission only together with a queue, an exchange or a host.</summary>
+    private ObjectChange WithLoss(ObjectChange change) =>
+        change is { Action: ChangeAction.Delete, Kind: not ("queue" or "exchange") }
+        && effects is { RestorableObjects.Count: 0, RestorableHosts.Count: 0 } ? change with { IsLost = true } : change;
 
     private ObjectChange? In(uint host, ObjectChange change) =>
         _visibleHosts.TryGetValue(host, out string? name) ? change with { Host = name } : null;
@@ -221,6 +230,12 @@ internal sealed class ObjectChanges(Effects effects, BrokerSession session)
                 Dropped = effect.Dropped,
                 Permanent = effect.Permanent,
                 IsLost = effect is { After: null, Before.Layers.Declaration.Durable: true } && !IsRestorable(name),
+                PartialLoss = effect switch
+                {
+                    { BecomesAutoDelete: true } => "ends with its last consumer, and then bypasses the trash",
+                    { After: null, Before.Role: QueueRole.Session } => "the device must subscribe again after a restore",
+                    _ => null,
+                },
                 RefusesPublishes = effect.RefusesPublishes,
                 OverdueWaitMs = effect.OverdueWaitMs,
                 DeadLettered = effect.DeadLettered,

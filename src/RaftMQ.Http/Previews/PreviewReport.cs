@@ -46,7 +46,8 @@ internal static class PreviewReport
             totals.DeadLettered == 0 ? null : $"dead-letters {Plural.Of(totals.DeadLettered, "message")}",
             totals.PasswordsReplaced == 0 ? null : $"replaces {Plural.Of(totals.PasswordsReplaced, "password")}",
             totals.RightsNarrowed == 0 ? null : $"may narrow the rights of {Plural.Of(totals.RightsNarrowed, "user")}",
-            totals.Final == true ? "and cannot be undone" : null,
+            all.Any(each => each.IsLost || each.Permanent > 0) ? "and cannot be undone"
+                : totals.Final == true ? "and cannot be undone completely" : null,
         ];
         string known = string.Join(", ", actions.Concat(harms.OfType<string>()));
         return (stop, known) switch
@@ -88,6 +89,7 @@ internal static class PreviewReport
             change.Dropped == 0 ? null : $"drops {change.Dropped:N0} of {Plural.Of(Total(change.Dropped), "message")}"
                 + Permanently(change.Permanent, change.Dropped),
             change is { IsLost: true, Permanent: 0 } ? "cannot be undone" : null,
+            change.PartialLoss,
             change.RefusesPublishes ? "is full, so publishers are refused or blocked" : null,
             change.OverdueWaitMs is { } waitMs ? $"messages wait {waitMs:N0} ms here, so new ones will probably expire" : null,
             change.Expiring == 0 ? null : $"expires with {Plural.Of(change.Expiring, "message")} unless it is used",

@@ -116,9 +116,11 @@ internal sealed class Baseline(QueueEngine engine)
         }
 
         bool expiresSooner = queue.UnusedAtMs != long.MaxValue && ExpiryOf(queue.Settings) < ExpiryOf(before.Settings);
+        bool becomesAutoDelete = queue.Settings.AutoDelete && !before.Settings.AutoDelete;
         return effect with
         {
-            Expiring = expiresSooner ? now.Published - now.Departed : 0,
+            BecomesAutoDelete = becomesAutoDelete,
+            Expiring = expiresSooner || becomesAutoDelete ? now.Published - now.Departed : 0,
             RefusesPublishes = !hasRefused && Refuses(queue),
             OverdueWaitMs = OverdueWaitOf(queue, before.Settings, nowMs),
         };

@@ -73,6 +73,9 @@ public sealed record QueueEffect(QueueInfo? Before, QueueInfo? After, long Dropp
     /// <summary>How many of the dropped messages are not in the trash afterwards.</summary>
     public long Permanent { get; init; }
 
+    /// <summary>Whether the queue will from now on end with its last consumer. It then bypasses the trash.</summary>
+    public bool BecomesAutoDelete { get; init; }
+
     /// <summary>Whether the queue has taken publishes, and refuses them after the change.</summary>
     public bool RefusesPublishes { get; init; }
 
@@ -83,7 +86,8 @@ public sealed record QueueEffect(QueueInfo? Before, QueueInfo? After, long Dropp
     public long? OverdueWaitMs { get; init; }
 
     /// <summary>
-    /// If the change gives an unused queue a new or shorter expiry: the number of messages that will be deleted with the queue.
+    /// If the change gives an unused queue a new or shorter expiry, or auto-delete: the number of messages that will be deleted
+    /// with the queue.
     /// </summary>
     public long Expiring { get; init; }
 

@@ -73,6 +73,7 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
             {
                 var declare = new DeclareQueue(queue.Name, queue.Layers.Declaration) { Overrides = queue.Layers.Overrides };
                 AddDefinition(Trash.OfDeletedHost(queue.Host.Id), declare);
+                AddDefinition(queue.IsPaused ? Trash.OfDeletedHost(queue.Host.Id) : null, new PauseQueue(queue.Name, true));
             }
 
             if (queue is { Messages.Count: 0, IsStream: false })
@@ -86,6 +87,7 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
             [.. queue.Bindings.Where(each => !each.IsDead).OrderBy(each => each.Id).Select(each => each.ToInfo())]);
         TrashEntry entry = Open(RemovalOf(queue, cause), queue, queue.Messages.DiskBytes, bindings: bindings);
         entry.Queue?.Offsets = queue.Offsets;
+        entry.Queue?.IsPaused = queue.IsPaused && state.Features.TrashesDefinitions;
         return entry;
     }
 
@@ -297,6 +299,7 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
             {
                 moved.Queue = QueueLike(former, former.OwningUser, name);
                 moved.Queue.Offsets = former.Offsets;
+                moved.Queue.IsPaused = former.IsPaused;
                 moved.Bindings =
                     new TrashedBindings([.. entry.Bindings.All.Select(each => each with { VirtualHost = successor })]);
                 moved.Definitions = entry.Definitions;

@@ -143,6 +143,9 @@ public sealed record TrashInfo(uint Id, Removal Removal, TrashState State)
     /// <summary>The declaration and the overrides of the queue. Null unless the entry is kept.</summary>
     public SettingLayers? Layers { get; init; }
 
+    /// <summary>Whether a deleted queue was paused.</summary>
+    public bool IsPaused { get; init; }
+
     /// <summary>The bindings of a deleted queue, the oldest first.</summary>
     public IReadOnlyList<BindingInfo> Bindings { get; init; } = [];
 

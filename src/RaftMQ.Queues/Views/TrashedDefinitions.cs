@@ -33,6 +33,7 @@ public sealed class TrashedDefinitions
         SetPolicy set => new SetPolicy(set.Policy with { VirtualHost = host }),
         DeclareExchange declare => declare with { VirtualHost = host },
         DeclareQueue declare => declare with { Queue = declare.Queue with { VirtualHost = host } },
+        PauseQueue pause => pause with { Queue = pause.Queue with { VirtualHost = host } },
         Bind bind => bind with { VirtualHost = host },
         var other => throw new InvalidOperationException($"{other.Kind} defines nothing"),
     });

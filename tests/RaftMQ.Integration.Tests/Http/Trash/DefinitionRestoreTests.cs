@@ -101,6 +101,37 @@ public sealed class DefinitionRestoreTests : IAsyncLifetime
         (await _service.Get($"/v1/trash/{entry}?vhost=shop")).Json.GetProperty("messages").GetInt32().ShouldBe(2);
     }
 
+    [Theory]
+    [InlineData("/v1/vhosts/shop", "")]
+    [InlineData("/v1/queues/orders?vhost=shop", "?vhost=shop")]
+    public async Task A_paused_queue_returns_paused(string path, string hostOfEntry)
+    {
+        await SucceedsAsync(_service.Post("/v1/queues/orders/pause?vhost=shop"));
+        uint entry = await DeleteAsync(path);
+
+        await SucceedsAsync(_service.Post($"/v1/trash/{entry}/restore{hostOfEntry}"));
+
+        (await _service.Post("/v1/queues/orders/receive?vhost=shop", "{}")).Json.GetProperty("messages").GetArrayLength()
+            .ShouldBe(0);
+        (await BodiesAsync("orders")).ShouldBe(["one", "two"]);
+    }
+
+    [Theory]
+    [InlineData("DELETE", "/v1/vhosts/shop?", null, false)]
+    [InlineData("DELETE", "/v1/exchanges/news?vhost=shop&", null, false)]
+    [InlineData("DELETE", "/v1/queues/orders?vhost=shop&", null, false)]
+    [InlineData("DELETE", "/v1/policies/short?vhost=shop&", null, true)]
+    [InlineData("DELETE", "/v1/bindings/1?vhost=shop&", null, true)]
+    [InlineData("DELETE", "/v1/users/ann?", null, true)]
+    [InlineData("PATCH", "/v1/queues/empty?vhost=shop&", """{"autoDelete": true}""", true)]
+    public async Task A_preview_is_final_if_the_trash_cannot_undo_the_change(
+        string method, string path, string? body, bool isFinal)
+    {
+        Reply preview = await SucceedsAsync(_service.Send(new HttpMethod(method), $"{path}dryRun=true", body));
+
+        preview.Json.TryGetProperty("final", out _).ShouldBe(isFinal, preview.Body);
+    }
+
     [Fact]
     public async Task A_compaction_beyond_the_end_of_the_log_is_refused() =>
         (await _service.Post("/v1/cluster/compaction?upTo=999999999")).Status.ShouldBe(400);

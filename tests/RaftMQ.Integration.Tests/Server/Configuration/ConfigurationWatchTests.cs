@@ -20,6 +20,7 @@ public sealed class ConfigurationWatchTests : IDisposable
     [Theory]
     [InlineData("\"data\", \"log\": {\"level\": \"debug\"}", null)]
     [InlineData("\"data\", \"nodeid2\": 1", "nodeid2")]
+    [InlineData("\"data\", \"peerListen\": \"127.0.0.1:7\"", "the other nodes use the port 7001")]
     [InlineData("\"other\"", "which has no data")]
     [InlineData("\".\"", "which has no data")]
     [InlineData("\"data\", \"tls\": {\"folder\": \"missing\"}", "missing")]
