@@ -159,8 +159,16 @@ public sealed class StreamSession(BrokerSession session)
 
         Delivery[] FindToFilter(QueueEngine state)
         {
-            (page, index) = (StreamPage.Read(state, stream, offset, maxMessages), state.LastIndex);
-            return page is not null && arguments.HasFilter ? page.Deliveries : [];
+            page = StreamPage.Read(state, stream, offset, maxMessages, countsBodies: !arguments.FiltersOnlyByHeader);
+            index = state.LastIndex;
+            if (page is null || !arguments.HasFilter)
+            {
+                return [];
+            }
+
+            return arguments.FiltersOnlyByHeader
+                ? Array.ConvertAll(page.Deliveries, delivery => delivery.WithoutBody())
+                : page.Deliveries;
         }
     }
 
@@ -190,12 +198,12 @@ public sealed class StreamSession(BrokerSession session)
         long began = Scheduler.Current.Stopwatch.GetTimestamp();
         long dateMs = session.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         List<Delivery> passed = [];
-        foreach (ReceivedMessage message in loaded)
+        foreach ((ReceivedMessage message, Delivery whole) in loaded.Zip(page.Deliveries))
         {
             await TimeSlices.YieldAsync();
             if (await arguments.MatchesAsync(message, dateMs))
             {
-                passed.Add(message.Delivery);
+                passed.Add(whole);
             }
 
             if (Scheduler.Current.Stopwatch.GetElapsedTime(began) > LongestFiltering)

@@ -16,6 +16,9 @@ internal sealed class MessageReceiver(CommandClient api, string queue, MessageOu
 
     private readonly List<string> _kept = [];
 
+    /// <summary>The acknowledgement of the last batch. It shares its wait for the disk with the next request.</summary>
+    private Task _acking = Task.CompletedTask;
+
     /// <summary>Whether the messages are returned to the queue at the end, instead of being accepted (<c>--keep</c>).</summary>
     public bool Keeps { get; init; }
 
@@ -36,9 +39,12 @@ internal sealed class MessageReceiver(CommandClient api, string queue, MessageOu
             for (long left = max; left > 0 && !stop.IsCancellationRequested;)
             {
                 var request = new ReceiveMessagesRequest((int)Math.Min(left, MaxAtATime), WaitMs: Waits ? WaitMs : 0);
+
+                // An acknowledgement may unblock the next message of a group.
+                bool mayUnblock = !_acking.IsCompleted;
                 ApiReply<ReceiveResponse> reply = await api.ReceiveAsync(queue, request, CancellationToken.None);
                 int count = reply.Value.Messages.Count;
-                if (count == 0 && !Waits)
+                if (count == 0 && !Waits && !mayUnblock)
                 {
                     return;
                 }
@@ -49,6 +55,7 @@ internal sealed class MessageReceiver(CommandClient api, string queue, MessageOu
         }
         finally
         {
+            await _acking;
             await SettleAsync("release", _kept);
         }
     }
@@ -61,6 +68,7 @@ internal sealed class MessageReceiver(CommandClient api, string queue, MessageOu
         int written = 0;
         try
         {
+            await _acking;
             for (; written < messages.Count && !stop.IsCancellationRequested; written++)
             {
                 output.Write(messages[written], json[written]);
@@ -72,9 +80,9 @@ internal sealed class MessageReceiver(CommandClient api, string queue, MessageOu
             {
                 _kept.AddRange(receipts[..written]);
             }
-            else
+            else if (written > 0)
             {
-                await SettleAsync("ack", receipts[..written]);
+                _acking = SettleAsync("ack", receipts[..written]);
             }
 
             await SettleAsync("release", receipts[written..]);

@@ -165,6 +165,9 @@ public readonly record struct Message : IPageValue
     internal Message Renewed(long nowMs, bool hasOrigin) => new Message(Entry, Offset, Length, BodyLength, Priority, nowMs)
         .Returned((hasOrigin ? Flag.HasOrigin : Flag.None) | (IsShared ? Flag.Shared : Flag.None));
 
+    /// <summary>The body is the last part of the content, so the rest is valid content, too.</summary>
+    internal Message WithoutBody() => this with { BodyWord = BodyWord - BodyLength };
+
     /// <summary>Returns a copy of the message that counts as published now, and has no time to live of its own.</summary>
     internal Message PublishedAgain(long nowMs) =>
         this with { TimeWord = ((ulong)nowMs << DeliveryCountBits) | (uint)DeliveryCount, BodyWord = BodyLength };

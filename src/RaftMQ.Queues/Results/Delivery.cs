@@ -26,6 +26,9 @@ public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position,
 
     /// <summary>The offset of the message in its stream; null for other queues.</summary>
     public long? StreamOffset => IsOfStream ? StreamView.OffsetOf(Position) : null;
+
+    /// <summary>A delivery that loads only the exchange, the routing key and the properties.</summary>
+    public Delivery WithoutBody() => this with { Message = Message.WithoutBody() };
 }
 
 /// <summary>

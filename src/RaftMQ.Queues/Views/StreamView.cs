@@ -68,13 +68,16 @@ public readonly struct StreamView
 
     /// <summary>Returns consecutive messages from an offset, or from <see cref="FirstOffset"/> if that is later.</summary>
     /// <param name="maxBytes">The maximum total length of the messages. The first message may be larger.</param>
-    public Delivery[] Read(long offset, int maxMessages, long maxBytes)
+    /// <param name="countsBodies">Whether that length includes the bodies.</param>
+    public Delivery[] Read(long offset, int maxMessages, long maxBytes, bool countsBodies = true)
     {
         offset = Math.Max(offset, FirstOffset);
         var found = new Delivery[Math.Min(Gaps.CountBetween(offset, NextOffset), maxMessages)];
         for (int i = 0; i < found.Length; i++)
         {
-            if (!TryGetFrom(offset, out StoredMessage stored) || ((maxBytes -= stored.Message.Length) < 0 && i > 0))
+            bool exists = TryGetFrom(offset, out StoredMessage stored);
+            maxBytes -= countsBodies ? stored.Message.Length : stored.Message.WithoutBody().Length;
+            if (!exists || (maxBytes < 0 && i > 0))
             {
                 return found[..i];
             }
