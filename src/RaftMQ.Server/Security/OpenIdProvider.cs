@@ -1,12 +1,11 @@
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Protocols;
-using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 using Microsoft.IdentityModel.Tokens;
 
 namespace RaftMQ.Server.Security;
 
 /// <summary>
-/// Verifies the JWTs of an OpenID Connect provider. The library reads the provider's documents and checks the tokens. This class
+/// Verifies the JWTs of an OpenID Connect provider. The library reads the provider's keys and checks the tokens. This class
 /// decides when the keys are fetched, and which stored user a token stands for (src/RaftMQ.Server/README.md#single-sign-on).
 /// </summary>
 internal sealed partial class OpenIdProvider : IOpenIdProvider
@@ -22,6 +21,9 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     /// <summary>The values of the header <c>typ</c> that providers give to access tokens (RFC 8725, section 3.11).</summary>
     private static readonly string[] AccessTokenTypes = ["jwt", "at+jwt", "bearer", "jose", "jws"];
 
+    /// <summary>The claims that name a program, whose token (client credentials) has no claims about a person.</summary>
+    private static readonly string[] ProgramClaims = ["sub", "client_id"];
+
     /// <summary>How long a login waits for the keys. The request for them goes on, so a later login finds them.</summary>
     private static readonly TimeSpan LoginWait = TimeSpan.FromSeconds(4);
 
@@ -34,6 +36,9 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     {
         Timeout = TimeSpan.FromSeconds(30),
         MaxResponseContentBufferSize = 1 << 20,
+
+        // Common web firewalls refuse a request without this header.
+        DefaultRequestHeaders = { UserAgent = { new("raftmq", typeof(OpenIdProvider).Assembly.GetName().Version!.ToString(3)) } },
     };
 
     private readonly JsonWebTokenHandler _tokens = new();
@@ -46,7 +51,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     private readonly ITimer _refresh;
 
     /// <summary>The result of the last fetch that has succeeded; null before the first.</summary>
-    private volatile OpenIdConnectConfiguration? _known;
+    private volatile Discovery? _known;
 
     /// <summary>The fetch that has not begun yet, if somebody needs one.</summary>
     private Task? _nextFetch;
@@ -84,7 +89,9 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     public async Task<OpenIdResult> VerifyAsync(string token)
     {
         TokenValidationResult? result = await ValidateAsync(token);
-        if (result is null or { Exception: SecurityTokenSignatureKeyNotFoundException })
+
+        // The key may be new, also if its id is known.
+        if (result is null or { Exception: SecurityTokenInvalidSignatureException })
         {
             await NextFetchAsync().WaitAsync(LoginWait, TimeProvider.System)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -100,6 +107,8 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
             SecurityTokenNotYetValidException => Refused("is not valid yet; check the clocks of the provider and of this node"),
             SecurityTokenInvalidAudienceException => Refused($"is not for the audience \"{_settings.Audience}\" (oidc.audience)"),
             SecurityTokenInvalidIssuerException => Refused($"is not from the issuer {_settings.Issuer} (oidc.issuer)"),
+            SecurityTokenInvalidSignatureException when _tokens.ReadJsonWebToken(token).Alg is "EdDSA" or "Ed25519" =>
+                Refused("is signed with EdDSA, which RaftMQ cannot verify; choose RS256, PS256 or ES256 at the provider"),
             _ => Refused("is malformed, or has no valid signature of the provider"),
         };
     }
@@ -107,6 +116,9 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     public void Dispose() => _refresh.Dispose();
 
     private static OpenIdResult Refused(string why) => new(null, $"the JWT {why}");
+
+    private static string? TextOf(JsonElement document, string field) =>
+        document.TryGetProperty(field, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
     /// <summary>
     /// Reads one entry of a key set, and ignores a malformed entry (RFC 7517, section 5). The library would refuse the whole set,
@@ -156,6 +168,12 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         }
 
         string userClaim = _settings.UserClaim ?? "sub";
+        if (_settings.Groups.Count > 0 && ValuesOf(userClaim) is [])
+        {
+            // The name gives no rights here, because a group chooses the user.
+            userClaim = Array.Find(ProgramClaims, each => ValuesOf(each) is not []) ?? userClaim;
+        }
+
         if (ValuesOf(userClaim) is not [{ Length: > 0 and <= MaxNameCharacters } name])
         {
             return Refused($"needs exactly one string of 1 to {MaxNameCharacters} characters in its claim \"{userClaim}\"");
@@ -169,8 +187,16 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
 
         string claim = _settings.GroupClaim ?? "groups";
         string[] groups = ValuesOf(claim);
-        return _settings.Groups.FirstOrDefault(pair => groups.Contains(pair.Group)) is { } first
-            ? new(login with { User = first.User, Person = name }, null)
+        if (_settings.Groups.FirstOrDefault(pair => groups.Contains(pair.Group)) is { } first)
+        {
+            return new(login with { User = first.User, Person = name }, null);
+        }
+
+        // Entra ID replaces a long list by a reference (OpenID Connect Core 1.0, section 5.6.2).
+        return token.TryGetPayloadValue("_claim_names", out JsonElement omitted)
+            && omitted.ValueKind == JsonValueKind.Object && omitted.TryGetProperty(claim, out _)
+            ? Refused($"of \"{name}\" lacks its claim \"{claim}\", because the person has too many groups; "
+                + "let the provider send only the groups that are assigned to the application")
             : Refused($"of \"{name}\" has no group of oidc.groups in its claim \"{claim}\"");
 
         string[] ValuesOf(string type) => [.. token.Claims.Where(each => each.Type == type).Select(each => each.Value)];
@@ -180,7 +206,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     private async Task<TokenValidationResult?> ValidateAsync(string token) => _known is { } known
         ? await _tokens.ValidateTokenAsync(token, new TokenValidationParameters
         {
-            ValidIssuer = known.Issuer,
+            ValidIssuers = known.Issuers,
             ValidAudience = _settings.Audience,
             IssuerSigningKeys = known.SigningKeys,
         })
@@ -214,8 +240,10 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         try
         {
             var documents = new HttpDocumentRetriever(Http) { RequireHttps = !_issuer.IsLoopback };
-            var fetched = new OpenIdConnectConfiguration(await documents.GetDocumentAsync(address, CancellationToken.None));
-            string keysUrl = fetched.JwksUri ?? throw new IOException("the document has no jwks_uri");
+
+            // The library's parser would refuse the whole document for a wrong type in a field that nobody reads.
+            JsonElement document = JsonElement.Parse(await documents.GetDocumentAsync(address, CancellationToken.None));
+            string keysUrl = TextOf(document, "jwks_uri") ?? throw new IOException("the document has no jwks_uri");
             JsonElement keySet = JsonElement.Parse(await documents.GetDocumentAsync(keysUrl, CancellationToken.None));
             if (!keySet.TryGetProperty("keys", out JsonElement keys) && keySet.GetPropertyCount() > 0)
             {
@@ -223,13 +251,13 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
                 throw new IOException($"{keysUrl} does not contain a key set");
             }
 
-            if (keys.ValueKind == JsonValueKind.Array)
-            {
-                keys.EnumerateArray().SelectMany(SigningKeysOf).ToList().ForEach(fetched.SigningKeys.Add);
-            }
-
-            // The issuers must be equal (OpenID Connect Discovery 1.0, section 4.3).
-            problem = fetched.Issuer?.TrimEnd('/') != issuer ? $"the document names the issuer \"{fetched.Issuer}\"" : null;
+            // The issuers must be equal (OpenID Connect Discovery 1.0, section 4.3). AD FS names a second one for access tokens.
+            string? named = TextOf(document, "issuer");
+            var fetched = new Discovery(
+                [.. new[] { named, TextOf(document, "access_token_issuer") }.OfType<string>()],
+                TextOf(document, "token_endpoint"),
+                keys.ValueKind == JsonValueKind.Array ? [.. keys.EnumerateArray().SelectMany(SigningKeysOf)] : []);
+            problem = named?.TrimEnd('/') != issuer ? $"the document names the issuer \"{named}\"" : null;
             _known = problem is null ? fetched : _known;
             if (problem is null && fetched.SigningKeys.Count == 0 && _warnings.TryTake(out _))
             {
@@ -258,4 +286,7 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         Message = "the OpenID Connect provider at {Address} lists no usable signing key, so all its tokens are refused; add an "
             + "RSA or EC signing key at the provider")]
     private static partial void LogNoKeys(ILogger logger, string address);
+
+    /// <summary>What the provider has published.</summary>
+    private sealed record Discovery(string[] Issuers, string? TokenEndpoint, IReadOnlyList<SecurityKey> SigningKeys);
 }

@@ -19,6 +19,8 @@ namespace RaftMQ.Integration.Tests.Server.Security;
 /// <summary>Tokens of an OpenID Connect provider on a port of this machine. The browser tests have a complete provider.</summary>
 public sealed class OpenIdLoginTests : IAsyncLifetime
 {
+    private const string IssuerOfAccessTokens = "http://adfs.example/adfs/services/trust";
+
     private static readonly RSA[] Keys = [RSA.Create(2048), RSA.Create(2048)];
     private static readonly UserOfGroup[] Groups = [new("mq-admins", "admin"), new("shop-team", "shop"), new("old", "gone")];
 
@@ -43,12 +45,19 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         builder.Logging.ClearProviders();
         _provider = builder.Build();
         _provider.Urls.Add("http://127.0.0.1:0");
-        _provider.MapGet("/.well-known/openid-configuration", () =>
+        _provider.MapGet("/.well-known/openid-configuration", (HttpRequest request) =>
         {
             Interlocked.Increment(ref _fetches);
-            string issuer = _otherIssuer ?? Issuer;
-            return _isDown ? Results.NotFound()
-                : Results.Json(new { issuer, jwks_uri = Issuer + "/keys", token_endpoint = "https://tokens.example/t" });
+
+            // Like a web firewall, this provider needs a user agent. The last field has a wrong type.
+            return _isDown || request.Headers.UserAgent.Count == 0 ? Results.NotFound() : Results.Json(new
+            {
+                issuer = _otherIssuer ?? Issuer,
+                access_token_issuer = IssuerOfAccessTokens,
+                jwks_uri = Issuer + "/keys",
+                token_endpoint = "https://tokens.example/t",
+                request_parameter_supported = "no",
+            });
         });
         _provider.MapGet("/keys", () => _otherKeys ?? JsonSerializer.Serialize(new { keys = _published.Select(PublicKeyOf) }));
         await _provider.StartAsync();
@@ -94,6 +103,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
             ($"{parts[0]}.{Token(user: "admin").Split('.')[1]}.{parts[2]}", "no valid signature"),
             ($"{Encode(new { alg = "none" })}.{parts[1]}.", "no valid signature"),
             ($"{Encode(new { alg = "HS256", kid = "0" })}.{parts[1]}.{parts[2]}", "no valid signature"),
+            ($"{Encode(new { alg = "EdDSA", kid = "0" })}.{parts[1]}.{parts[2]}", "choose RS256"),
             ("eyJ.a.b", "malformed"),
         ];
 
@@ -106,6 +116,50 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
         Cluster.ClientErrors.Lines.ShouldNotBeEmpty();
         Cluster.ClientErrors.Lines.Concat(Cluster.Logs.Lines).ShouldAllBe(line => !line.Contains("eyJ"));
+    }
+
+    [Fact]
+    public async Task An_access_token_may_have_the_second_issuer_that_the_provider_names()
+    {
+        await StartAsync();
+
+        (await WhoAmI(Token(issuer: IssuerOfAccessTokens))).Status.ShouldBe(200);
+    }
+
+    [Theory]
+    [Extended]
+    [InlineData(true, 200)]
+    [InlineData(false, 401)]
+    public async Task A_program_without_the_claim_for_people_logs_in_only_if_a_group_chooses_its_user(bool hasGroups, int status)
+    {
+        await StartAsync(hasGroups ? Groups : null, change: settings => settings with { UserClaim = "email" });
+
+        (await WhoAmI(Token("shop", groups: "shop-team"))).Status.ShouldBe(status);
+    }
+
+    [Fact]
+    [Extended]
+    public async Task A_token_with_many_groups_logs_in_over_AMQP_and_omitted_groups_are_explained()
+    {
+        await StartAsync(Groups);
+        string[] groups = [.. Enumerable.Range(0, 400).Select(i => $"{i:D36}"), "shop-team"];
+
+        await using IConnection client = await Cluster.LogInAsync("", Token(groups: groups));
+
+        client.IsOpen.ShouldBeTrue();
+        (await WhoAmI(Token(moreClaims: """{"_claim_names":{"groups":"src1"}}"""))).Detail.ShouldContain("too many groups");
+    }
+
+    [Fact]
+    [Extended]
+    public async Task A_new_key_with_a_known_id_works_at_once()
+    {
+        await StartAsync();
+        await WhoAmI(Token());
+
+        _otherKeys = JsonSerializer.Serialize(new { keys = new[] { PublicKeyOf(1) } }).Replace("\"kid\":\"1\"", "\"kid\":\"0\"");
+
+        (await WhoAmI(Token(key: 1, keyId: 0))).Status.ShouldBe(200);
     }
 
     [Fact]
@@ -357,7 +411,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
 
     private string Token(
         string user = "ada", string audience = "raftmq", string? issuer = null, int? minutes = 10, int key = 0,
-        object? groups = null, int validInMinutes = -120, string header = "{}", string moreClaims = "{}")
+        object? groups = null, int validInMinutes = -120, string header = "{}", string moreClaims = "{}", int? keyId = null)
     {
         Dictionary<string, object?> claims = new()
         {
@@ -368,7 +422,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
             ["nbf"] = DateTimeOffset.UtcNow.AddMinutes(validInMinutes).ToUnixTimeSeconds(),
             ["groups"] = groups,
         };
-        string signed = EncodeWith(header, [new("alg", "RS256"), new("kid", $"{key}")]) + "."
+        string signed = EncodeWith(header, [new("alg", "RS256"), new("kid", $"{keyId ?? key}")]) + "."
             + EncodeWith(moreClaims, claims.Where(claim => claim.Value is not null));
         byte[] signature =
             Keys[key].SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
