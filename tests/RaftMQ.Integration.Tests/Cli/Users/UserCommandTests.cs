@@ -141,7 +141,7 @@ public sealed class UserCommandTests
         using var api = new FakeApi();
 
         (await api.RunAsync("user", "remove", "shop")).ShouldBe(
-            (2, "", "raftmq: the user shop will be removed with all permissions and tokens "
+            (2, "", "raftmq: the user shop will be removed permanently, with all permissions and tokens "
                 + $"({api.Url.TrimEnd('/')}); add --yes to confirm it\n"));
         api.Requests.ShouldBeEmpty();
     }
