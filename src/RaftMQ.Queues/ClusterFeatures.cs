@@ -63,6 +63,9 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether a due will is withdrawn if its user was deleted, or may no longer publish it.</summary>
     public bool ChecksWills => Version >= 4;
 
+    /// <summary>Whether <see cref="SettleOutcome.Continue"/> and <see cref="SettleOutcome.Recall"/> exist.</summary>
+    public bool ContinuesGroups => Version >= 4;
+
     // Version 3
 
     /// <summary>

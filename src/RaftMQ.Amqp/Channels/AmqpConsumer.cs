@@ -176,7 +176,7 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
     public void OnCancelled() => IsCancelled = true;
 
     public ulong NextDeliveryTag(in Delivery delivery) =>
-        NeedsNoAck ? Channel.Unsettled.NextTag() : Channel.Unsettled.Add(Subscription.ReceiptOf(delivery));
+        NeedsNoAck ? Channel.Unsettled.NextTag() : Channel.Unsettled.Add(Subscription.ReceiptOf(delivery), Subscription.Id);
 }
 
 /// <summary>

@@ -21,8 +21,6 @@ internal sealed class MessageCondition : IMessageCondition
         "absolute-expiry-time", "creation-time", "group-id", "group-sequence", "reply-to-group-id",
     ];
 
-    private const int DefaultPriority = 4;
-
     /// <summary>The first inputs are the date, the priority and the properties.</summary>
     private const int DateInput = 0, PriorityInput = 1, FirstPropertyInput = 2;
 
@@ -114,7 +112,7 @@ internal sealed class MessageCondition : IMessageCondition
         var inputs = new Operand[_inputs];
         ValueReader fields = header.Items();
         fields.Skip(1);
-        inputs[PriorityInput] = Operand.OfInteger(fields.Next().ToLong() ?? DefaultPriority);
+        inputs[PriorityInput] = Operand.OfInteger(fields.Next().ToLong() ?? Message.NormalPriority);
         fields = properties.Items();
         for (int i = 0; i < PropertyNames.Length; i++)
         {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using RaftMQ.Broker.Streams;
 
 namespace RaftMQ.Amqp10.Filters;
@@ -25,7 +26,8 @@ internal enum TokenKind
 internal readonly record struct Token(TokenKind Kind, string Text, int At, Operand Value = default);
 
 /// <summary>Splits an SQL filter into tokens (AMQP Filter Expressions 1.0, section 6).</summary>
-internal sealed class SqlLexer(string text)
+/// <param name="isSelector">Whether the words and numbers are those of a JMS selector.</param>
+internal sealed partial class SqlLexer(string text, bool isSelector)
 {
     private const string Letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
@@ -47,9 +49,9 @@ internal sealed class SqlLexer(string text)
 
     /// <summary>The tokens of a text. The last one is <see cref="TokenKind.End"/>.</summary>
     /// <exception cref="FormatException">The text has an invalid token, or too many tokens.</exception>
-    public static List<Token> Split(string text)
+    public static List<Token> Split(string text, bool isSelector)
     {
-        var lexer = new SqlLexer(text);
+        var lexer = new SqlLexer(text, isSelector);
         List<Token> tokens = [];
         while ((lexer._at = lexer.EndOf(Spaces, lexer._at)) < text.Length)
         {
@@ -64,8 +66,14 @@ internal sealed class SqlLexer(string text)
     /// <param name="at">The index of the character.</param>
     public static FormatException Error(string what, int at) => new($"{what} at character {at + 1}");
 
+    [GeneratedRegex(@"\G(?:0[xX](?<hex>[0-9a-fA-F]{1,16})[lL]?|(?<integer>[0-9]{1,19})[lL]?(?![0-9.eEfFdD])"
+        + @"|(?<float>(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)[fFdD]?|(?<word>[\p{L}_$][\w$]*))")]
+    private static partial Regex JavaToken { get; }
+
     private Token Next() => text[_at] switch
     {
+        _ when isSelector && JavaToken.Match(text, _at) is { Success: true } match => OfSelector(match),
+        '"' when isSelector => Quoted(TokenKind.Name, close: '"'),
         '\'' or '"' => Quoted(TokenKind.String, close: text[_at]),
         '[' => Quoted(TokenKind.Name, close: ']'),
         '0' when CharAt(_at + 1) == 'x' => Binary(),
@@ -74,6 +82,36 @@ internal sealed class SqlLexer(string text)
         _ => Array.Find(Operators, each => text.AsSpan(_at).StartsWith(each)) is { } found
             ? Take(TokenKind.Symbol, _at + found.Length) : throw Error("there is an unexpected character", _at),
     };
+
+    /// <summary>A selector has the names and numbers of Java, and keywords in any case.</summary>
+    private Token OfSelector(Match match)
+    {
+        int end = _at + match.Length;
+        CultureInfo invariant = CultureInfo.InvariantCulture;
+        if (match.Groups["hex"] is { Success: true, Value: var hex })
+        {
+            return Take(TokenKind.Literal, end, Operand.OfInteger(long.Parse(hex, NumberStyles.HexNumber, invariant)));
+        }
+
+        if (match.Groups["integer"] is { Success: true, Value: var digits })
+        {
+            return digits is ['0', _, ..] ? throw Error("an octal number is not supported; omit the 0", _at)
+                : Take(TokenKind.Literal, end, Operand.OfInteger(Int128.Parse(digits, invariant)));
+        }
+
+        if (match.Groups["float"] is { Success: true, Value: var number })
+        {
+            return Take(TokenKind.Literal, end, Operand.OfFloat(double.Parse(number, invariant)));
+        }
+
+        return match.Value.ToUpperInvariant() switch
+        {
+            ("TRUE" or "FALSE") and var truth => Take(TokenKind.Literal, end, Operand.OfTruth(truth == "TRUE")),
+            not "UTC" and var upper when upper == "BETWEEN" || Keywords.Contains(upper) =>
+                Take(TokenKind.Symbol, end) with { Text = upper },
+            _ => Take(TokenKind.Name, end),
+        };
+    }
 
     /// <summary>Inside the quotes or brackets, a doubled quote or bracket stands for a single one.</summary>
     private Token Quoted(TokenKind kind, char close)

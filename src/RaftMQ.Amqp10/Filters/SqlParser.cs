@@ -7,15 +7,29 @@ namespace RaftMQ.Amqp10.Filters;
 /// The logic has three values, like that of <c>bool?</c>. The closures are static or capture only operands, so that a compiled
 /// filter does not keep the tokens.
 /// </summary>
-internal sealed class SqlParser(List<Token> tokens, MessageCondition condition)
+/// <param name="isSelector">Whether the text is a selector of JMS (JMS 2.0, section 3.8.1), which has nearly this grammar.</param>
+internal sealed class SqlParser(List<Token> tokens, MessageCondition condition, bool isSelector)
 {
+    /// <summary>The properties that the headers of JMS are stored in (AMQP JMS Mapping 1.0, section 3.2.1).</summary>
+    private static readonly Dictionary<string, string> JmsHeaders = new()
+    {
+        ["JMSMessageID"] = "message-id",
+        ["JMSCorrelationID"] = "correlation-id",
+        ["JMSType"] = "subject",
+        ["JMSTimestamp"] = "creation-time",
+        ["JMSExpiration"] = "absolute-expiry-time",
+        ["JMSXUserID"] = "user-id",
+        ["JMSXGroupID"] = "group-id",
+        ["JMSXGroupSeq"] = "group-sequence",
+    };
+
     private int _next;
 
     private Token Next => tokens[_next];
 
     /// <summary>Adds an expression to a condition.</summary>
     /// <exception cref="FormatException">The expression is invalid, or too long.</exception>
-    public static void AddTo(MessageCondition condition, ReadOnlySpan<byte> utf8)
+    public static void AddTo(MessageCondition condition, ReadOnlySpan<byte> utf8, bool isSelector = false)
     {
         string text = System.Text.Unicode.Utf8.IsValid(utf8) ? Encoding.UTF8.GetString(utf8)
             : throw new FormatException("it is not UTF-8");
@@ -24,8 +38,8 @@ internal sealed class SqlParser(List<Token> tokens, MessageCondition condition)
             throw new FormatException($"it has more than {StreamArguments.MaxExpressionCharacters} characters");
         }
 
-        List<Token> tokens = SqlLexer.Split(text);
-        var parser = new SqlParser(tokens, condition);
+        List<Token> tokens = SqlLexer.Split(text, isSelector);
+        var parser = new SqlParser(tokens, condition, isSelector);
         Expression expression = parser.Disjunction();
         parser.Expect(TokenKind.End, "an operator");
         condition.Require(expression, tokens.Count, utf8.Length);
@@ -67,6 +81,14 @@ internal sealed class SqlParser(List<Token> tokens, MessageCondition condition)
     private static Expression In(Expression operand, List<Expression> list) => inputs =>
         operand(inputs) is { IsUnknown: false } value ? Operand.OfTruth(list.Exists(each => value.IsEqualTo(each(inputs))))
             : default;
+
+    private static Expression IsBetween(Expression operand, Expression low, Expression high) => inputs =>
+    {
+        Operand value = operand(inputs);
+        return Operand.OfTruth(IsOrdered(low(inputs), value) & IsOrdered(value, high(inputs)));
+
+        static bool? IsOrdered(Operand one, Operand other) => one.IsUnknown || other.IsUnknown ? null : one.OrderTo(other) <= 0;
+    };
 
     private Expression Disjunction()
     {
@@ -111,12 +133,21 @@ internal sealed class SqlParser(List<Token> tokens, MessageCondition condition)
         return TryTake("NOT") ? Not(LikeOrIn(left) ?? throw Expected("LIKE or IN")) : LikeOrIn(left) ?? left;
     }
 
-    private Expression? LikeOrIn(Expression left) => TakeOneOf("LIKE", "IN") switch
+    private Expression? LikeOrIn(Expression left) => TakeOneOf("LIKE", "IN", "BETWEEN") switch
     {
         "LIKE" => condition.Like(left, Pattern()),
         "IN" => In(left, List()),
+        "BETWEEN" => Between(left),
         _ => null,
     };
+
+    /// <summary>Computes the operand once. Otherwise nested conditions would take exponential time.</summary>
+    private Expression Between(Expression operand)
+    {
+        Expression low = Sum();
+        Expect("AND");
+        return IsBetween(operand, low, Sum());
+    }
 
     private LikePattern Pattern()
     {
@@ -188,6 +219,7 @@ internal sealed class SqlParser(List<Token> tokens, MessageCondition condition)
         Expression operand = Next.Kind switch
         {
             TokenKind.Literal or TokenKind.String => Constant(Next.Value),
+            TokenKind.Name when isSelector && Next.Text.StartsWith("JMS", StringComparison.Ordinal) => JmsHeader(),
             TokenKind.Name => condition.ApplicationProperty(Utf8Text.Of(Next.Text)),
             TokenKind.QualifiedName => Field(Next.Text) ?? throw SqlLexer.Error(
                 "only header.priority, properties.NAME and application_properties.NAME are supported, but another field is",
@@ -196,6 +228,17 @@ internal sealed class SqlParser(List<Token> tokens, MessageCondition condition)
         };
         _next++;
         return operand;
+    }
+
+    private Expression JmsHeader()
+    {
+        if (JmsHeaders.TryGetValue(Next.Text, out string? property))
+        {
+            return MessageCondition.Property(property)!;
+        }
+
+        return Next.Text == "JMSPriority" ? MessageCondition.Priority : throw SqlLexer.Error(
+            $"only JMSPriority, {string.Join(", ", JmsHeaders.Keys)} are supported, but another header is", Next.At);
     }
 
     private Expression? Field(string qualified) => qualified.Split('.') switch

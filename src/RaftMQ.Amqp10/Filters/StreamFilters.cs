@@ -14,6 +14,7 @@ internal static class StreamFilters
     private const string Properties = "amqp:properties-filter";
     private const string ApplicationProperties = "amqp:application-properties-filter";
     private const string Sql = "amqp:sql-filter";
+    private const string Selector = "apache.org:selector-filter:string";
 
     /// <summary>The result does not refer to the bytes of <paramref name="filterSet"/>.</summary>
     /// <param name="what">How an error names the stream.</param>
@@ -38,8 +39,8 @@ internal static class StreamFilters
                     case MatchUnfiltered:
                         matchesUnfiltered = filter.ToBoolean() == true;
                         break;
-                    case Sql:
-                        SqlParser.AddTo(condition, filter.ToBytes().Span);
+                    case Sql or Selector:
+                        SqlParser.AddTo(condition, filter.ToBytes().Span, isSelector: kind == Selector);
                         break;
                     default:
                         AddFields(condition, filter, ofApplication: kind == ApplicationProperties);
@@ -87,6 +88,7 @@ internal static class StreamFilters
     private static string? KindOf(in Value name) => (name.IsInteger ? name.ToLong() : null, Quote(name)) switch
     {
         (0x120, _) => Sql,
+        (0x468C_0000_0004, _) or (_, Selector or "jms-selector") => Selector,
         (0x173, _) => Properties,
         (0x174, _) => ApplicationProperties,
         (_, (Offset or Values or MatchUnfiltered or Properties or ApplicationProperties or Sql) and var symbol) => symbol,

@@ -187,7 +187,7 @@ internal sealed class Attachment(Amqp10Session session, Attach attach)
         }
     }
 
-    /// <summary>Parses the address. Creates the queue of a dynamic terminus, and a missing queue of JMS.</summary>
+    /// <summary>Parses the address. Creates the queue of a dynamic terminus, and a missing queue with a bare name.</summary>
     private async Task<Address> ResolveAsync()
     {
         Address? named = _terminus.IsDynamic ? null : Address.Parse(_terminus.Address);
@@ -206,8 +206,8 @@ internal sealed class Attachment(Amqp10Session session, Attach attach)
             return new Address(default, name.Bytes);
         }
 
-        // JMS has no way to declare a queue.
-        if (address.IsBare && _terminus.IsJmsQueue)
+        // JMS and Proton have no way to declare a queue. A temporary queue that is missing has ended with its owner.
+        if (address.IsBare && !_terminus.Capabilities.Contains("temporary-queue"u8))
         {
             await _broker.CreateQueueIfMissingAsync(QueueOf(address));
         }

@@ -1,5 +1,4 @@
 using RaftMQ.Broker.Streams;
-using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Amqp10.Links;
@@ -17,8 +16,9 @@ namespace RaftMQ.Amqp10.Links;
 /// </remarks>
 internal sealed class ConsumerLink : OutgoingLink, IConsumer
 {
+    private static readonly SettleDetails AtOnce = new(DelayMs: 0, default);
+
     private readonly QueueName _queue;
-    private readonly SettleOutcome _released;
     private readonly Subscription _subscription;
     private FieldTable _arguments;
 
@@ -31,17 +31,20 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
     /// <summary>Whether a revocation or a drain is running.</summary>
     private bool _isChanging;
 
+    /// <summary>Whether the client has stopped the link, or has rolled back, and has granted no credit since.</summary>
+    private bool _isStopped;
+
+    /// <summary>The delivery tag of the link's first message; 0 before it.</summary>
+    private ulong _firstTag;
+
+    /// <summary>Whether a setting of the queue acts on failures, as of the latest delivery.</summary>
+    private bool _countsFailures;
+
     public ConsumerLink(Amqp10Session session, Attach attach, QueueInfo queue, in Terminus source)
         : base(session, attach)
     {
         _queue = queue.Name;
         DefaultOutcome = Dispositions.OutcomeOf(source.DefaultOutcome) ?? Outcome.Released;
-
-        // Other clients use the capability alone, to have the queue created.
-        IsOfJms = source.IsJmsQueue && DefaultOutcome == Outcome.Failed;
-
-        // A quorum queue of RabbitMQ 4.2 counts a release against its delivery limit.
-        _released = queue.Settings.Type == QueueType.Quorum && !IsOfJms ? SettleOutcome.Nack : SettleOutcome.Release;
         IsOfStream = queue.Settings.IsStream;
         SendsSettled = attach.SenderSettleMode == SettleModes.Settled;
         _subscription = Broker.Consumers.CreateSubscription(this, session.Settlements);
@@ -54,12 +57,8 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
 
     public bool IsOfStream { get; }
 
-    /// <summary>
-    /// Whether the client uses JMS. Such a client reports each failed message explicitly. It releases all other prefetched
-    /// messages whenever it closes a consumer, and Spring closes its consumer after each message. So for JMS, neither a release
-    /// nor a detach by the client counts as a failed delivery.
-    /// </summary>
-    public bool IsOfJms { get; }
+    /// <summary>Null until the link has delivered a message with a group.</summary>
+    public UncommittedGroups? Groups { get; private set; }
 
     /// <summary>The outcome of a delivery that the client settles without one.</summary>
     public Outcome DefaultOutcome { get; }
@@ -68,6 +67,13 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
     public EarlyDeliveries EarlyDeliveries => EarlyDeliveries.All;
 
     private Settlements Settlements => Session.Settlements;
+
+    /// <summary>
+    /// Whether a release gives back the prefetch, and so reports no failure (README.md#failures). Qpid JMS drains the link first,
+    /// unless the credit is used up. It then still owes the outcome of a message that the program has got.
+    /// </summary>
+    private bool IsGivingBack =>
+        _isStopped || (Credit == 0 && (Session.HasMessagesInTransactions || Session.Unsettled.Find(_firstTag) is not null));
 
     public async Task StartAsync(long? priority, StreamArguments stream)
     {
@@ -82,15 +88,49 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
             Credit = DescribeLink().Credit,
         };
 
+    /// <summary>What the engine does with a message that the client has settled, and that is no longer in the table.</summary>
     /// <param name="outcome">Null for the default outcome of the link.</param>
-    public SettleOutcome ToSettleOutcome(Outcome? outcome) => (outcome ?? DefaultOutcome) switch
+    public SettleOutcome ToSettleOutcome(in UnsettledMessage message, Outcome? outcome) => (outcome ?? DefaultOutcome) switch
     {
         Outcome.Accepted => SettleOutcome.Accept,
-        Outcome.Released => _released,
+        Outcome.Released => _countsFailures && !IsGivingBack ? SettleOutcome.Nack : SettleOutcome.Release,
         Outcome.Failed => SettleOutcome.Fail,
-        Outcome.Rejected => SettleOutcome.Discard,
+
+        // Qpid JMS refuses a message that has expired in its buffer. The queue lets it expire when it is back.
+        Outcome.Undeliverable when message.ExpiresInMs > 0 && Broker.ClientTimeMs - message.SentMs >= message.ExpiresInMs =>
+            SettleOutcome.Release,
+        Outcome.Undeliverable or Outcome.Rejected => SettleOutcome.Discard,
         _ => throw new ArgumentOutOfRangeException(nameof(outcome)),
     };
+
+    /// <summary>What becomes of a message that the client has settled in a transaction that is rolled back.</summary>
+    public SettleOutcome OnRolledBack(in UnsettledMessage message)
+    {
+        _isStopped |= Credit == 0;
+        return DefaultOutcome == Outcome.Released && _countsFailures ? SettleOutcome.Nack : ToSettleOutcome(message, null);
+    }
+
+    /// <summary>
+    /// Returns an unsettled message when the client ends the link in good order. If the client has settled anything, the rest is
+    /// its prefetch. Otherwise it has probably failed at the first message, which must reach the delivery limit some time.
+    /// </summary>
+    public void GiveBack(in UnsettledMessage message)
+    {
+        if (message.Tag == _firstTag)
+        {
+            Settlements.Add(message.Receipt, SettleOutcome.Fail, details: AtOnce);
+        }
+        else
+        {
+            Settlements.Add(message.Receipt, SettleOutcome.Release);
+        }
+    }
+
+    public override ValueTask OnFlowAsync(Flow flow)
+    {
+        _isStopped = flow.Drains || (flow.Credit is { } credit ? credit == 0 : _isStopped);
+        return base.OnFlowAsync(flow);
+    }
 
     public void OnSubscribed()
     {
@@ -154,13 +194,26 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
             _subscription.Grant(grant);
         }
 
-        return true;
+        return Groups?.TryContinue(hasCredit: _granted > 0) != false;
     }
 
     public override ulong NextTag(in Delivery delivery)
     {
         ConnectionInvariant.Require(!HasEnded, "an ended link begins no delivery");
-        return SendsSettled ? base.NextTag(delivery) : Session.Unsettled.Add(_subscription.ReceiptOf(delivery), Id);
+        if (SendsSettled)
+        {
+            return base.NextTag(delivery);
+        }
+
+        if (delivery.HasGroup && Broker.Features.ContinuesGroups)
+        {
+            Groups ??= new UncommittedGroups(this);
+        }
+
+        ulong tag = Session.Unsettled.Add(_subscription.ReceiptOf(delivery), Id, ExpiresInMsOf(delivery));
+        _firstTag = _firstTag == 0 ? tag : _firstTag;
+        _countsFailures = !delivery.HidesFailures;
+        return tag;
     }
 
     public override bool TryFinish(in Delivery delivery, in MessageContent content)
@@ -210,11 +263,21 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
         // The outcome Close and the end of the subscription return all messages of the consumer. That must not happen to a
         // message in a transaction, or to an auto-acked message that is still in the socket's buffer.
         bool keepsOthers = SendsSettled || Session.HasMessagesInTransactions;
-        SettleOutcome outcome = keepsOthers || (IsOfJms && !hasFailed) ? _released : SettleOutcome.Close;
         foreach (UnsettledMessage message in Session.Unsettled.TakeAllOf(Id))
         {
             Session.Dispositions.OnTakenBack(message);
-            Settlements.Add(message.Receipt, outcome);
+            if (!hasFailed)
+            {
+                GiveBack(message);
+            }
+            else if (keepsOthers)
+            {
+                Settlements.Add(message.Receipt, SettleOutcome.Fail, details: AtOnce);
+            }
+            else
+            {
+                Settlements.Add(message.Receipt, SettleOutcome.Close);
+            }
         }
 
         Settlements.Send();
@@ -239,6 +302,11 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
     protected override void Return(List<OutgoingTransfer>? unseen) =>
         unseen?.ForEach(transfer => Settlements.Add(_subscription.ReceiptOf(transfer.Delivery), SettleOutcome.Unseen));
 
+    private uint ExpiresInMsOf(in Delivery delivery) =>
+        delivery.Message.ExpiresMs is > 0 and var expiresMs && Broker.LogTimeMs is { } nowMs
+            ? Math.Max(1, uint.CreateSaturating(expiresMs - nowMs))
+            : 0;
+
     /// <summary>
     /// A separate method, because inside <see cref="TryAdjustCredit"/> the closure would be allocated for each message.
     /// </summary>
@@ -258,6 +326,15 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
     /// <param name="limit">The <see cref="OutgoingLink.Limit"/> at the beginning of the drain.</param>
     private async Task DrainAsync(int credit, long limit)
     {
+        if (credit > 0 && Groups is { IsEmpty: false })
+        {
+            // A drain ends at once, so the next messages of the groups must come before it.
+            await _subscription.SetPrefetchAsync(Prefetch.Credit(credit));
+            Groups.ContinueAll();
+            await Settlements.FlushAsync();
+            credit = _granted;
+        }
+
         await (credit == 0 ? Task.CompletedTask : _subscription.DrainAsync(credit));
         uint? available = await CountAvailableAsync();
 

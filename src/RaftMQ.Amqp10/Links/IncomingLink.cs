@@ -18,6 +18,9 @@ internal abstract class IncomingLink(Amqp10Session session, Attach attach) : Lin
     private Transfer? _begun;
     private int _announcedBytes;
 
+    /// <summary>Whether the incomplete message is too large, so that its frames are discarded.</summary>
+    private bool _isTooLarge;
+
     /// <summary>
     /// The transaction of the incomplete message. The transaction cannot commit if that message is never completed.
     /// </summary>
@@ -32,7 +35,7 @@ internal abstract class IncomingLink(Amqp10Session session, Attach attach) : Lin
     /// <summary>The delivery tag of the current message; empty if the tag is too long.</summary>
     protected ReadOnlySpan<byte> Tag => _tag.AsSpan(0, _tagBytes);
 
-    /// <summary>The size of an encoded message above which the link is detached.</summary>
+    /// <summary>The size of an encoded message above which it is refused.</summary>
     protected virtual int MaxMessageBytes => MaxBodyBytes;
 
     private int Credit => Connection.Options.LinkCredit;
@@ -49,9 +52,10 @@ internal abstract class IncomingLink(Amqp10Session session, Attach attach) : Lin
             return;
         }
 
-        if (payload.Length > MaxMessageBytes - _buffer.Length)
+        if (_isTooLarge || payload.Length > MaxMessageBytes - _buffer.Length)
         {
-            throw TooLarge();
+            Discard(first, isLast: !transfer.HasMore);
+            return;
         }
 
         if (transfer.HasMore || _buffer.Length > 0)
@@ -108,6 +112,7 @@ internal abstract class IncomingLink(Amqp10Session session, Attach attach) : Lin
     public override void DropUnfinished()
     {
         _begun = null;
+        _isTooLarge = false;
         _buffer.Clear();
         Announce(0);
     }
@@ -141,6 +146,31 @@ internal abstract class IncomingLink(Amqp10Session session, Attach attach) : Lin
             ? first with { IsSettled = first.IsSettled || next.IsSettled, Transaction = first.Transaction ?? next.Transaction }
             : throw new Amqp10Exception(
                 Conditions.InvalidField, $"delivery {next.DeliveryId} begins before delivery {first.DeliveryId} is complete");
+
+    /// <summary>Rejects a message that is too large, after its last frame. The link stays, because clients cache their links.</summary>
+    private void Discard(in Transfer first, bool isLast)
+    {
+        DropUnfinished();
+        LocalTransaction? transaction = Connection.Transactions.Find(first.Transaction);
+        if (first.IsSettled && transaction is null)
+        {
+            // Neither an outcome nor a refused commit could tell the client.
+            throw TooLarge();
+        }
+
+        if (!isLast)
+        {
+            _begun = first;
+            _isTooLarge = true;
+            return;
+        }
+
+        Amqp10Exception error = TooLarge();
+        transaction?.Fail(error.Message);
+        EndPosting();
+        Session.Results.Reject(new IncomingDelivery(first.DeliveryId!.Value, first.IsSettled), error);
+        Connection.RecordError(ClientErrorReport.RequestRefused, error);
+    }
 
     private Transfer Begin(in Transfer transfer)
     {

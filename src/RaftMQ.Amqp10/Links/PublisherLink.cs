@@ -70,7 +70,7 @@ internal sealed class PublisherLink(Amqp10Session session, Attach attach, Addres
     /// <summary>Called for a message that has passed the checks, but that the engine has refused.</summary>
     public void OnInvalid(in IncomingDelivery delivery, Amqp10Exception error)
     {
-        if (!TryRejectAlone(delivery, error, mayGoOn: target is null))
+        if (!TryRejectAlone(delivery, error, isInTransaction: false))
         {
             DetachLater(error);
         }
@@ -105,7 +105,6 @@ internal sealed class PublisherLink(Amqp10Session session, Attach attach, Addres
         IncomingDelivery delivery, LocalTransaction? open, ReadOnlyMemory<byte> message)
     {
         InboundMessage inbound = Converters.Get();
-        bool mayReject = false;
         try
         {
             inbound.Read(message);
@@ -115,12 +114,8 @@ internal sealed class PublisherLink(Amqp10Session session, Attach attach, Addres
                 throw TooLarge();
             }
 
-            // If each message names its own target, a wrong target rejects only that message, and the link stays attached.
-            mayReject = target is null;
             Address address = TargetOf(inbound);
-            mayReject = false;
             NewMessage published = ToMessage(inbound, address, delivery);
-            mayReject = target is null || open is not null;
             bool isOfJmsQueue = target is null && address.IsBare && JmsKindOf(inbound) == JmsQueue;
             ValueTask check = CheckAsync(published, open, createsQueue: isOfJmsQueue);
             if (check.IsCompleted)
@@ -152,10 +147,9 @@ internal sealed class PublisherLink(Amqp10Session session, Attach attach, Addres
                 throw error;
             }
 
-            if (!TryRejectAlone(delivery, error, mayReject || error.IsOfOneMessage))
+            if (!TryRejectAlone(delivery, error, isInTransaction: open is not null))
             {
-                error.DeliveryTag = mayReject && target is null ? Tag.ToArray() : null;
-                throw error;
+                throw ToEndOfLink(error);
             }
 
             return ValueTask.CompletedTask;
@@ -170,24 +164,35 @@ internal sealed class PublisherLink(Amqp10Session session, Attach attach, Addres
     private static long? JmsKindOf(InboundMessage inbound) =>
         inbound.Annotations.Find("x-opt-jms-dest"u8) is { IsInteger: true } kind ? kind.ToLong() : null;
 
-    /// <returns>False if the link must end.</returns>
-    private bool TryRejectAlone(in IncomingDelivery delivery, Amqp10Exception error, bool mayGoOn)
+    /// <summary>
+    /// Rejects a message, and keeps the link if it can. Spring caches a link as long as its session lives, so after a detach all
+    /// later sends would fail.
+    /// </summary>
+    /// <returns>False if the link must end: the client expects no outcome, or no later message could succeed.</returns>
+    private bool TryRejectAlone(in IncomingDelivery delivery, Amqp10Exception error, bool isInTransaction)
     {
-        // Reject the message, so that the client knows that it is not stored, even if the link ends. The exception is a link
-        // whose exchange is gone: RabbitMQ's clients expect the link's error then, and an earlier outcome would hide it.
-        if (mayGoOn || error.Condition != Conditions.NotFound)
+        // RabbitMQ's clients expect the link's error if its exchange is gone, and an earlier outcome would hide that error.
+        if (target is not null && error.Condition == Conditions.NotFound && !isInTransaction)
         {
-            Session.Results.Reject(delivery, error);
+            return false;
         }
 
-        // As in RabbitMQ, a missing permission does not let the client go on.
-        if (!mayGoOn || delivery.IsSettled || (target is null && error.Condition == Conditions.UnauthorizedAccess))
+        Session.Results.Reject(delivery, error);
+        bool isForbidden = error.Condition == Conditions.UnauthorizedAccess && error.Problem?.IsImpersonation != true;
+        if (delivery.IsSettled || (isForbidden && (target is null || !isInTransaction)))
         {
             return false;
         }
 
         Connection.RecordError(ClientErrorReport.RequestRefused, error);
         return true;
+    }
+
+    private Amqp10Exception ToEndOfLink(Amqp10Exception error)
+    {
+        bool isOfTarget = error.Condition is Conditions.NotFound or Conditions.PreconditionFailed or Conditions.UnauthorizedAccess;
+        error.DeliveryTag = target is null && isOfTarget && error.Problem?.IsImpersonation != true ? Tag.ToArray() : null;
+        return error;
     }
 
     private Address TargetOf(InboundMessage inbound)
@@ -211,7 +216,7 @@ internal sealed class PublisherLink(Amqp10Session session, Attach attach, Addres
     {
         NewMessage message = NewMessage.From(
             Broker.VirtualHost.Id, inbound.ToContent(address.Exchange, address.Key), Broker.Caller, Connection.WantsToImpersonate,
-            keepsSections: true);
+            keepsSections: true).WithDefaultPriority(Message.NormalPriority);
         return message with { MustRoute = !delivery.IsSettled || EndsWithQueue, MayBePartial = true };
     }
 

@@ -142,10 +142,7 @@ internal sealed class InboundMessage
             throw new Amqp10Exception(
                 Conditions.MessageSizeExceeded,
                 $"the annotations and properties would be stored in more than {MaxGrowth} times their size; "
-                + "send fewer arrays whose elements have no bytes")
-            {
-                IsOfOneMessage = true,
-            };
+                + "send fewer arrays whose elements have no bytes");
         }
     }
 

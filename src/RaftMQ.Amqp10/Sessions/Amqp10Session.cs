@@ -252,10 +252,10 @@ internal sealed class Amqp10Session : ClientChannel
             await link.DetachAsync(link.Error);
         }
 
-        if (reason.Late is var (queue, sentMs))
+        if (reason.Late is { } late)
         {
             await FlushAsync();
-            await DetachLateAsync(queue, sentMs, new Amqp10Exception(Conditions.DetachForced, reason.Text));
+            await DetachLateAsync(late, new Amqp10Exception(Conditions.DetachForced, reason.Text));
         }
         else if (!ReferenceEquals(reason, AfterPublish))
         {
@@ -284,7 +284,7 @@ internal sealed class Amqp10Session : ClientChannel
     /// <summary>Returns the unsent messages first, because the end of the connection would count them as delivered.</summary>
     public override async Task EndWithConnectionAsync(bool isRead)
     {
-        if (Connection.LastFrame == LastFrame.Close && Consumers.Any(link => link.IsOfJms))
+        if (Connection.LastFrame == LastFrame.Close && (Unsettled.Count > 0 || HasMessagesInTransactions))
         {
             await EndAsync(error: null);
         }
@@ -293,13 +293,19 @@ internal sealed class Amqp10Session : ClientChannel
         await StopDeliveriesAsync();
     }
 
-    /// <inheritdoc cref="ConsumerLink.IsOfJms"/>
     public override void ReturnAll(SettleOutcome outcome = SettleOutcome.Close)
     {
-        HashSet<uint> releasing = [.. Consumers.Where(link => link.IsOfJms && _isEndedByClient).Select(link => link.Id)];
+        Dictionary<uint, ConsumerLink> closing = _isEndedByClient ? Consumers.ToDictionary(link => link.Id) : [];
         foreach (UnsettledMessage message in Unsettled.TakeAll())
         {
-            Settlements.Add(message.Receipt, releasing.Contains(message.Consumer) ? SettleOutcome.Release : outcome);
+            if (closing.TryGetValue(message.Consumer, out ConsumerLink? link))
+            {
+                link.GiveBack(message);
+            }
+            else
+            {
+                Settlements.Add(message.Receipt, outcome);
+            }
         }
     }
 
@@ -346,33 +352,16 @@ internal sealed class Amqp10Session : ClientChannel
         }
     }
 
-    /// <summary>
-    /// Takes back the messages of a queue that were sent before a time. A transaction that settles one of them is rolled back.
-    /// </summary>
-    private Task DetachLateAsync(uint queue, long sentMs, Amqp10Exception error)
+    /// <summary>Detaches the link of a message that is still unsettled. A transaction that settles it is rolled back.</summary>
+    private Task DetachLateAsync(UnsettledMessage late, Amqp10Exception error)
     {
-        List<Task> detached = [];
-        foreach (LocalTransaction transaction in Transactions)
-        {
-            if (transaction.Work.Messages.Any(IsLate))
-            {
-                // The link ends first, so that it does not get its messages back.
-                Detach(transaction.SettlingSession!, transaction.Work.Messages.First(IsLate));
-                transaction.Abort(error.Message);
-            }
-        }
+        LocalTransaction? transaction = Transactions.FirstOrDefault(each => each.Work.Messages.Contains(late));
+        Amqp10Session? owner = Unsettled.Find(late.Tag) == late ? this : transaction?.SettlingSession;
 
-        if (Unsettled.OldestOf(queue) is { } oldest && IsLate(oldest))
-        {
-            Detach(this, oldest);
-        }
-
-        return Task.WhenAll(detached);
-
-        bool IsLate(UnsettledMessage message) => message.Queue == queue && message.SentMs < sentMs;
-
-        void Detach(Amqp10Session owner, UnsettledMessage late) =>
-            detached.Add(owner.FindConsumer(late.Consumer)?.DetachAsync(error) ?? Task.CompletedTask);
+        // The link ends first, so that it does not get its messages back.
+        Task detached = owner?.FindConsumer(late.Consumer)?.DetachAsync(error) ?? Task.CompletedTask;
+        transaction?.Abort(error.Message);
+        return detached;
     }
 
     private Link Require(uint handle) => _links.GetValueOrDefault(handle)
@@ -385,8 +374,10 @@ internal sealed class Amqp10Session : ClientChannel
             throw error;
         }
 
+        // A pre-settled message that is too large ends the session, as in RabbitMQ, so that a client replaces its cached link.
+        bool endsLink = error.Scope == ErrorScope.Link && (error.Condition, link) is not (Conditions.MessageSizeExceeded, PublisherLink);
         await FlushAsync();
-        await (error.Scope == ErrorScope.Link && link is not null ? link.DetachAsync(error) : EndAsync(error));
+        await (endsLink && link is not null ? link.DetachAsync(error) : EndAsync(error));
     }
 
     private async Task AttachAsync(Attach attach)

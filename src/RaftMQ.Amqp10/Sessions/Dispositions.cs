@@ -39,7 +39,7 @@ internal sealed class Dispositions(Amqp10Session session) : IDisposable
             Descriptor.Accepted => Outcome.Accepted,
             Descriptor.Released => Outcome.Released,
             Descriptor.Rejected => Outcome.Rejected,
-            Descriptor.Modified when isUndeliverable => Outcome.Rejected,
+            Descriptor.Modified when isUndeliverable => Outcome.Undeliverable,
             Descriptor.Modified => hasFailed ? Outcome.Failed : Outcome.Released,
             _ => throw new Amqp10Exception(
                 Conditions.InvalidField, "the outcome is not known; use accepted, released, modified or rejected"),
@@ -59,7 +59,7 @@ internal sealed class Dispositions(Amqp10Session session) : IDisposable
         writer.Empty(outcome switch
         {
             Outcome.Accepted => Descriptor.Accepted,
-            Outcome.Rejected => Descriptor.Rejected,
+            Outcome.Rejected or Outcome.Undeliverable => Descriptor.Rejected,
             _ => Descriptor.Released,
         });
     }
@@ -100,7 +100,8 @@ internal sealed class Dispositions(Amqp10Session session) : IDisposable
         {
             if (session.Unsettled.Take((ulong)Math.Max(0, TagOf(frame.First))) is { } only)
             {
-                session.Publisher.Settle(only.Receipt, ToSettleOutcome(only, settlement), settlement.Details);
+                ConsumerLink? link = settlement.Outcome == Outcome.Accepted ? null : session.FindConsumer(only.Consumer);
+                session.Publisher.Settle(only.Receipt, ToSettleOutcome(link, only, settlement), settlement.Details);
             }
         }
         else
@@ -178,7 +179,7 @@ internal sealed class Dispositions(Amqp10Session session) : IDisposable
 
         List<Field> notes = [.. FieldTables.FromMap(annotations)];
         long? dateMs = annotations.Find(Encoding.ASCII.GetBytes(NewMessage.DeliveryTimeHeader)).ToLong();
-        if (dateMs is null || outcome == Outcome.Rejected)
+        if (dateMs is null || outcome == Outcome.Undeliverable)
         {
             return TypedNotes.Add(new SettleDetails(null, FieldTable.Join(notes)), annotations);
         }
@@ -233,25 +234,35 @@ internal sealed class Dispositions(Amqp10Session session) : IDisposable
 
         foreach (IGrouping<uint, UnsettledMessage> ofLink in messages.GroupBy(message => message.Consumer))
         {
-            SettleOutcome outcome = ToSettleOutcome(ofLink.First(), settlement);
-            if (transaction is not null)
+            ConsumerLink? link = session.FindConsumer(ofLink.Key);
+            if (transaction is null)
             {
-                transaction.Settle(session, outcome, [.. ofLink], settlement.Details, settlement.Frame.IsSettled);
+                foreach (UnsettledMessage message in ofLink)
+                {
+                    session.Publisher.Settle(message.Receipt, ToSettleOutcome(link, message, settlement), settlement.Details);
+                }
+
                 continue;
             }
 
-            foreach (UnsettledMessage message in ofLink)
+            foreach (IGrouping<SettleOutcome, UnsettledMessage> same in ofLink.GroupBy(each => ToSettleOutcome(link, each, settlement)))
             {
-                session.Publisher.Settle(message.Receipt, outcome, settlement.Details);
+                List<UnsettledMessage> settled = [.. same];
+                transaction.Settle(session, same.Key, settled, settlement.Details, settlement.Frame.IsSettled);
+                if (same.Key == SettleOutcome.Accept)
+                {
+                    link?.Groups?.Add(settled);
+                }
             }
         }
     }
 
-    private SettleOutcome ToSettleOutcome(in UnsettledMessage message, in Settlement settlement) => settlement switch
+    private static SettleOutcome ToSettleOutcome(
+        ConsumerLink? link, in UnsettledMessage message, in Settlement settlement) => settlement switch
     {
         { Outcome: Outcome.Accepted } => SettleOutcome.Accept,
         { Outcome: Outcome.Released, Details.DelayMs: not null } => SettleOutcome.Release,
-        _ => session.FindConsumer(message.Consumer)?.ToSettleOutcome(settlement.Outcome) ?? SettleOutcome.Release,
+        _ => link?.ToSettleOutcome(message, settlement.Outcome) ?? SettleOutcome.Release,
     };
 
     /// <param name="Frame">The disposition without its state.</param>
@@ -276,6 +287,8 @@ internal enum Outcome
     /// <summary><c>modified</c> with <c>delivery-failed</c>.</summary>
     Failed,
 
-    /// <summary><c>rejected</c>, or <c>modified</c> with <c>undeliverable-here</c>.</summary>
+    /// <summary><c>modified</c> with <c>undeliverable-here</c>.</summary>
+    Undeliverable,
+
     Rejected,
 }

@@ -114,6 +114,9 @@ internal sealed class LocalTransaction
     /// <summary>The session whose messages the transaction settles; null for none.</summary>
     public Amqp10Session? SettlingSession { get; private set; }
 
+    private IEnumerable<ConsumerLink> SettlingLinks =>
+        SettlingSession?.Links.OfType<ConsumerLink>().Where(link => !link.HasEnded) ?? [];
+
     public static Amqp10Exception Unknown() =>
         new(Conditions.UnknownTransaction, "the transaction is not open; declare one on this connection");
 
@@ -234,12 +237,16 @@ internal sealed class LocalTransaction
     /// </summary>
     private void UndoWork()
     {
-        Dictionary<uint, ConsumerLink> links =
-            SettlingSession?.Links.OfType<ConsumerLink>().Where(link => !link.HasEnded).ToDictionary(link => link.Id) ?? [];
+        Dictionary<uint, ConsumerLink> links = SettlingLinks.ToDictionary(link => link.Id);
+        foreach (ConsumerLink link in links.Values)
+        {
+            link.Groups?.OnRollback();
+        }
+
         Work.Rollback(settled => links.GetValueOrDefault(settled.Message.Consumer) switch
         {
             null => SettleOutcome.Close,
-            var link => settled.IsForgotten ? link.ToSettleOutcome(null) : null,
+            var link => settled.IsForgotten ? link.OnRolledBack(settled.Message) : null,
         });
         SettlingSession?.Settlements.Send();
     }
@@ -292,6 +299,11 @@ internal sealed class LocalTransaction
 
     private void Free()
     {
+        foreach (ConsumerLink link in SettlingLinks)
+        {
+            link.Groups?.Clear();
+        }
+
         SettlingSession?.CountSettlingTransaction(-1);
         Work.Dispose();
         _memory.Dispose();

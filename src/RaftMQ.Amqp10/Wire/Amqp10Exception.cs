@@ -27,9 +27,6 @@ internal sealed class Amqp10Exception(string condition, string message) : Except
     /// <summary>Whether the error needs nobody's attention, for example because an operator has acted.</summary>
     public bool IsRoutine { get; init; }
 
-    /// <summary>Whether a message exceeds a limit that RabbitMQ lacks. It is rejected, and its link stays.</summary>
-    public bool IsOfOneMessage { get; init; }
-
     /// <summary>Whether the client gets only the condition. The message is then only for the list of client errors.</summary>
     public bool OmitsDescription { get; init; }
 

@@ -70,8 +70,6 @@ internal readonly record struct Terminus(ReadOnlyMemory<byte> Address, bool IsDy
 
     public Value DefaultOutcome { get; private init; }
 
-    public bool IsJmsQueue => Capabilities.Contains("queue"u8);
-
     public static Terminus Read(in Value value, Descriptor kind)
     {
         ValueReader fields = value.Fields(kind);

@@ -119,10 +119,7 @@ internal struct ValueReader(ReadOnlyMemory<byte> bytes)
         {
             if (depth == Value.MaxDepth)
             {
-                throw new Amqp10Exception(Conditions.DecodeError, $"a value has more than {Value.MaxDepth} descriptors")
-                {
-                    IsOfOneMessage = true,
-                };
+                throw new Amqp10Exception(Conditions.DecodeError, $"a value has more than {Value.MaxDepth} descriptors");
             }
 
             var own = (FormatCode)ReadByte(bytes, ref at);

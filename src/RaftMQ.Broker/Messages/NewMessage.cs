@@ -115,6 +115,9 @@ public readonly record struct NewMessage
     public static NewMessage ForTrash(uint virtualHost, MessageContent content) =>
         new() { VirtualHost = virtualHost, Content = content, GoesToTrash = true };
 
+    /// <summary>Ranks a message without a priority by the default of its protocol. Consumers see no priority.</summary>
+    public NewMessage WithDefaultPriority(byte priority) => this with { Priority = Priority ?? priority };
+
     /// <summary>Returns a message that no longer refers to the publisher's buffers.</summary>
     public NewMessage Copy() =>
         this with { Content = Content.Copy(), Id = Id.ToArray(), Key = Key with { Name = Key.Name.Copy() } };

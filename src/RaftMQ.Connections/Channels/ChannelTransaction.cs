@@ -209,6 +209,7 @@ public sealed class ChannelTransaction(
             }
         }
 
+        _channel.Unsettled.OnSettled();
         Clear();
     }
 

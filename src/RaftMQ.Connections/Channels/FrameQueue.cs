@@ -110,7 +110,7 @@ internal sealed record CloseRequest(IClientChannel Channel, ChannelCloseReason R
     /// </summary>
     public void AddTo(List<CloseRequest> requests)
     {
-        requests.RemoveAll(each => each.Reason.Text == Reason.Text && each.Reason.Late?.Queue == Reason.Late?.Queue);
+        requests.RemoveAll(each => each.Reason.Text == Reason.Text && each.Reason.Late?.Consumer == Reason.Late?.Consumer);
         requests.Add(this);
     }
 }

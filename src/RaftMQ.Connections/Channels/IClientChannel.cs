@@ -66,8 +66,7 @@ public sealed record ChannelCloseReason(string Text, bool IsRoutine = false)
     public bool IsAccessDenied { get; init; }
 
     /// <summary>
-    /// Set after a consumer timeout. A message of this queue has timed out if its <see cref="UnsettledMessage.SentMs"/> is lower
-    /// than this value. A protocol may then end just the consumer that holds such a message, instead of the whole channel.
+    /// The message that has caused a consumer timeout. A protocol may then end just its consumer, instead of the whole channel.
     /// </summary>
-    public (uint Queue, long SentMs)? Late { get; init; }
+    public UnsettledMessage? Late { get; init; }
 }

@@ -35,32 +35,41 @@ public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession
     /// <summary>How many more messages the table takes before it must grow.</summary>
     public int FreePlaces => _byTag.Capacity - _byTag.Count;
 
-    /// <summary>The earliest <see cref="UnsettledMessage.SentMs"/> by queue id.</summary>
-    public IEnumerable<KeyValuePair<uint, long>> OldestOfEachQueue() =>
-        _byTag.Count == 0 ? [] : [.. OldestOfEachQueue(_byTag.Values)];
+    /// <summary>The messages, in no order.</summary>
+    public IEnumerable<UnsettledMessage> All => _byTag.Values;
 
-    /// <inheritdoc cref="OldestOfEachQueue()"/>
-    public static IEnumerable<KeyValuePair<uint, long>> OldestOfEachQueue(IEnumerable<UnsettledMessage> messages) =>
-        messages.AggregateBy(each => each.Queue, long.MaxValue, (ms, each) => Math.Min(ms, each.SentMs));
+    /// <summary>The <see cref="ConnectedSession.ClientTimeMs"/> of the latest settlement or commit.</summary>
+    public long SettledMs { get; private set; }
+
+    public UnsettledMessage? Find(ulong tag) => _byTag.TryGetValue(tag, out UnsettledMessage message) ? message : null;
+
+    /// <summary>Called when settlements take effect.</summary>
+    public void OnSettled() => SettledMs = session.ClientTimeMs;
 
     /// <summary>The tag for a message that the client does not settle.</summary>
     public ulong NextTag() => ++_last;
 
     /// <summary>Gives a message the next tag, and remembers the message until the client settles it.</summary>
     /// <param name="consumer">See <see cref="UnsettledMessage.Consumer"/>.</param>
-    public ulong Add(in DeliveryReceipt receipt, uint consumer = 0)
+    /// <param name="expiresInMs">See <see cref="UnsettledMessage.ExpiresInMs"/>.</param>
+    public ulong Add(in DeliveryReceipt receipt, uint consumer = 0, uint expiresInMs = 0)
     {
         _last++;
         if (TryMakeRoom(1))
         {
-            _byTag.Add(_last, new UnsettledMessage(_last, receipt, session.ClientTimeMs) { Consumer = consumer });
+            _byTag.Add(
+                _last, new UnsettledMessage(_last, receipt, session.ClientTimeMs) { Consumer = consumer, ExpiresInMs = expiresInMs });
         }
 
         return _last;
     }
 
     /// <summary>Removes the message that the client settles. Returns null if the tag is unknown.</summary>
-    public UnsettledMessage? Take(ulong tag) => Remove(tag, out UnsettledMessage message) ? message : null;
+    public UnsettledMessage? Take(ulong tag)
+    {
+        OnSettled();
+        return Remove(tag, out UnsettledMessage message) ? message : null;
+    }
 
     /// <summary>Removes a message and all earlier messages, in the order of their tags.</summary>
     /// <returns>Null if the tag is unknown. Then nothing is removed.</returns>
@@ -82,10 +91,6 @@ public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession
     /// <summary>Removes the messages of one consumer, in the order of their tags.</summary>
     public List<UnsettledMessage> TakeAllOf(uint consumer) =>
         Remove([.. _byTag.Values.Where(each => each.Consumer == consumer).Select(each => each.Tag).Order()], 0);
-
-    /// <summary>The message of a queue that was sent first; null if there is none.</summary>
-    public UnsettledMessage? OldestOf(uint queue) =>
-        _byTag.Values.Where(each => each.Queue == queue).Cast<UnsettledMessage?>().MinBy(each => each!.Value.Tag);
 
     /// <summary>Removes all messages, in the order of their tags.</summary>
     public List<UnsettledMessage> TakeAll() => RemoveUpTo(_last);
@@ -119,6 +124,7 @@ public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession
 
     private List<UnsettledMessage> Remove(IEnumerable<ulong> tags, int capacity)
     {
+        OnSettled();
         var taken = new List<UnsettledMessage>(capacity);
         foreach (ulong next in tags)
         {
@@ -180,6 +186,9 @@ public readonly record struct UnsettledMessage(ulong Tag, DeliveryReceipt Receip
 {
     public uint Queue => Receipt.Queue;
 
-    /// <summary>The protocol's number for the consumer that has the message; 0 if the protocol needs none.</summary>
+    /// <summary>The <see cref="Subscription.Id"/> of the consumer that has the message; 0 for none.</summary>
     public uint Consumer { get; init; }
+
+    /// <summary>When the time to live ends, counted from <see cref="SentMs"/>; 0 for never, or if the protocol needs none.</summary>
+    public uint ExpiresInMs { get; init; }
 }

@@ -1,3 +1,5 @@
+using RaftMQ.Connections.Channels;
+
 namespace RaftMQ.Mqtt.Subscriptions;
 
 /// <summary>
@@ -10,8 +12,11 @@ internal sealed class Deliveries : IConsumer, IDisposable
     /// <summary>The most messages that the engine gives to a session before the client acknowledges them.</summary>
     public const int Prefetch = 256;
 
-    /// <summary>For a younger message, the timeout of its queue is not read.</summary>
-    private const int MinAgeMs = 1_000;
+    /// <summary>
+    /// The window of a lasting session with QoS 2, unless the client names one; as in Mosquitto. Paho keeps a message in memory
+    /// from its PUBREC to the PUBREL, so a restart of the client loses what is in flight.
+    /// </summary>
+    private const int Qos2Window = 20;
 
     /// <summary>The memory of a message in one of the tables, which grow by doubling.</summary>
     private const int ItemBytes = 256;
@@ -20,8 +25,13 @@ internal sealed class Deliveries : IConsumer, IDisposable
     private readonly Reservation _memory;
     private readonly Queue<OutgoingPublish> _waiting = new();
     private readonly Dictionary<ushort, InFlight> _inFlight = [];
-    private readonly int _maxInFlight;
+    private readonly ushort? _receiveMaximum;
 
+    private ConsumerClocks? _clocks;
+    private ulong _admitted;
+
+    /// <summary>The <see cref="ConnectedSession.ClientTimeMs"/> at which a message was last acknowledged or written.</summary>
+    private long _settledMs;
     private bool _isResumed;
 
     /// <summary>The number of CONNACKs and SUBACKs for which new messages wait.</summary>
@@ -30,11 +40,11 @@ internal sealed class Deliveries : IConsumer, IDisposable
     private Task _timeoutCheck = Task.CompletedTask;
 
     /// <param name="receiveMaximum">How many messages with QoS 1 or 2 the client takes before it has acknowledged one.</param>
-    public Deliveries(MqttConnection connection, Settlements settlements, int receiveMaximum)
+    public Deliveries(MqttConnection connection, Settlements settlements, ushort? receiveMaximum)
     {
         _connection = connection;
         _memory = connection.Memory.Reserve(MemoryUse.Buffered);
-        _maxInFlight = receiveMaximum;
+        _receiveMaximum = receiveMaximum;
         Settlements = settlements;
         Subscription = connection.Session.Consumers.CreateSubscription(this, settlements);
     }
@@ -66,11 +76,14 @@ internal sealed class Deliveries : IConsumer, IDisposable
     /// The prefetch of a shared subscription. It is at most the Receive Maximum, so that no message waits here while another
     /// member could take it.
     /// </summary>
-    public int SharedPrefetch => Math.Min(Prefetch, _maxInFlight);
+    public int SharedPrefetch => Math.Min(Prefetch, MaxInFlight);
 
     /// <summary>Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.</summary>
     public int MaxLingering =>
         ((_connection.Filters.HasShared ? SharedPrefetch : Prefetch) / 2) - _inFlight.Count - _waiting.Count;
+
+    private int MaxInFlight =>
+        _receiveMaximum ?? (_connection.Filters.HasQos2 && _connection.WantsLastingSession ? Qos2Window : int.MaxValue);
 
     /// <summary>Starts to send, after the CONNACK. First repeats the PUBRELs of earlier connections [MQTT-4.4.0-1].</summary>
     /// <param name="uncompletedIds">See <see cref="SessionInfo.UncompletedIds"/>.</param>
@@ -185,6 +198,7 @@ internal sealed class Deliveries : IConsumer, IDisposable
                 break;
             case (PacketType.PubRec, Stage.AwaitsPubRec):
                 _inFlight[ack.PacketId] = sent with { Stage = Stage.CommitsPubRec };
+                _settledMs = _connection.Session.ClientTimeMs;
                 _connection.Qos2.AddReceipt(ack.PacketId, sent.Receipt.Receipt);
                 break;
             case (PacketType.PubComp, Stage.AwaitsPubComp):
@@ -246,22 +260,18 @@ internal sealed class Deliveries : IConsumer, IDisposable
         return [.. inOutbox.Select(each => each.Receipt), .. _waiting.Select(message => message.Receipt)];
     }
 
-    /// <summary>The age of the oldest unacknowledged message of each queue. Young messages are left out.</summary>
-    private (uint Queue, long AgeMs)[] FindOldest()
-    {
-        long nowMs = _connection.Session.ClientTimeMs;
-        return
-        [
-            .. _inFlight.Values.Where(each => each.Stage < Stage.CommitsPubRec && nowMs - each.SinceMs >= MinAgeMs)
-                .GroupBy(each => each.Receipt.Queue, (queue, all) => (queue, nowMs - all.Min(each => each.SinceMs))),
-        ];
-    }
+    private List<OldestMessage> FindOldest() => (_clocks ??= new()).Read(
+        from each in _inFlight.Values
+        where each.Stage < Stage.CommitsPubRec
+        select ((ushort)0, new UnsettledMessage(each.Order, each.Receipt, each.SinceMs)),
+        _settledMs,
+        _connection.Session.ClientTimeMs);
 
-    private async Task CloseIfLateAsync((uint Queue, long AgeMs)[] oldest)
+    private async Task CloseIfLateAsync(List<OldestMessage> oldest)
     {
         try
         {
-            uint[] queues = [.. oldest.Select(each => each.Queue)];
+            uint[] queues = [.. oldest.Select(each => each.Message.Queue)];
             long?[] timeouts = await _connection.Session.Consumers.ReadTimeoutsMsAsync(queues, own: null, default);
             if (timeouts.Where((timeoutMs, place) => oldest[place].AgeMs > timeoutMs).Min() is { } exceededMs)
             {
@@ -286,6 +296,7 @@ internal sealed class Deliveries : IConsumer, IDisposable
     private void Free(ushort id)
     {
         _inFlight.Remove(id);
+        _settledMs = _connection.Session.ClientTimeMs;
         AdmitWaiting();
     }
 
@@ -299,13 +310,13 @@ internal sealed class Deliveries : IConsumer, IDisposable
 
     private bool TryAdmit(OutgoingPublish message, ReadOnlyMemory<byte> payload)
     {
-        if (_holds > 0 || _connection.HasEnded || _inFlight.Count >= _maxInFlight)
+        if (_holds > 0 || _connection.HasEnded || _inFlight.Count >= MaxInFlight)
         {
             return false;
         }
 
         ushort id = message.IsShared ? SharedIdOf(message.Delivery) : MqttSession.PacketIdOf(message.Delivery);
-        if (!_inFlight.TryAdd(id, new InFlight(message.Receipt, Stage.InOutbox, _connection.Session.ClientTimeMs)))
+        if (!_inFlight.TryAdd(id, new InFlight(message.Receipt, Stage.InOutbox, _connection.Session.ClientTimeMs, ++_admitted)))
         {
             return false;
         }
@@ -332,5 +343,5 @@ internal sealed class Deliveries : IConsumer, IDisposable
     }
 
     /// <param name="SinceMs">When the message has entered the outbox, as <see cref="ConnectedSession.ClientTimeMs"/>.</param>
-    private readonly record struct InFlight(DeliveryReceipt Receipt, Stage Stage, long SinceMs = 0);
+    private readonly record struct InFlight(DeliveryReceipt Receipt, Stage Stage, long SinceMs = 0, ulong Order = 0);
 }

@@ -43,6 +43,9 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     /// <summary>Whether the session has ever had a subscription that may match one of the <see cref="SystemTopics"/>.</summary>
     public bool HasSystemFilter { get; private set; }
 
+    /// <summary>Whether the connection has ever had a subscription with QoS 2.</summary>
+    public bool HasQos2 { get; private set; }
+
     public IEnumerable<Subscription> SharedSubscriptions => _shared.Values.Select(shared => shared.Subscription);
 
     private MqttSession Session => connection.MqttSession;
@@ -198,6 +201,7 @@ internal sealed class Filters(MqttConnection connection, Settlements settlements
     private async Task AddAsync(SessionFilter filter, int reserved)
     {
         connection.Memory.IsEssential = true;
+        HasQos2 |= filter.Qos == 2;
         if (!filter.IsShared)
         {
             _bindings -= reserved;

@@ -44,7 +44,7 @@ internal sealed record ConnectPacket
 
     public uint SessionExpirySeconds { get; init; }
 
-    public ushort ReceiveMaximum { get; init; } = ushort.MaxValue;
+    public ushort? ReceiveMaximum { get; init; }
 
     public uint? MaximumPacketSize { get; init; }
 
@@ -91,7 +91,7 @@ internal sealed record ConnectPacket
             CleanStart = (flags & CleanStartFlag) != 0,
             KeepAliveSeconds = keepAliveSeconds,
             SessionExpirySeconds = properties.SessionExpirySeconds ?? 0,
-            ReceiveMaximum = properties.ReceiveMaximum ?? ushort.MaxValue,
+            ReceiveMaximum = properties.ReceiveMaximum,
             MaximumPacketSize = properties.MaximumPacketSize,
             TopicAliasMaximum = properties.TopicAliasMaximum,
             RequestProblemInformation = properties.RequestProblemInformation ?? true,

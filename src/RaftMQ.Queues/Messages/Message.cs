@@ -9,6 +9,9 @@ public readonly record struct Message : IPageValue
     /// <summary>The maximum value of <see cref="Failures"/>. Further failures are not counted.</summary>
     public const int MaxFailures = (1 << FailureBits) - 1;
 
+    /// <summary>The priority of a message without one, in a quorum queue and in AMQP 1.0.</summary>
+    public const byte NormalPriority = 4;
+
     /// <summary>The highest delivery count. After this value, the count wraps to 1.</summary>
     public const int MaxDeliveryCount = (1 << DeliveryCountBits) - 1;
 

@@ -54,4 +54,16 @@ public enum SettleOutcome : byte
     /// <see cref="ClusterFeatures.ChoosesRecipients"/>.
     /// </summary>
     PassOn = 11,
+
+    /// <summary>
+    /// The consumer has settled the message in a transaction that is still open. It keeps the message, and also gets the next
+    /// message of the group, if it has credit. Needs <see cref="ClusterFeatures.ContinuesGroups"/>.
+    /// </summary>
+    Continue = 12,
+
+    /// <summary>
+    /// The transaction is rolled back. The last message that the consumer has got by <see cref="Continue"/> returns, if it
+    /// directly follows this one. Needs <see cref="ClusterFeatures.ContinuesGroups"/>.
+    /// </summary>
+    Recall = 13,
 }

@@ -78,7 +78,8 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
                 SettleOutcome.Release or SettleOutcome.Fail => true,
                 SettleOutcome.Extend => settle.DelayMs > 0,
                 SettleOutcome.Accept or SettleOutcome.Unseen or SettleOutcome.Reject or SettleOutcome.Discard
-                    or SettleOutcome.Nack or SettleOutcome.Close or SettleOutcome.Skip => settle.DelayMs is null,
+                    or SettleOutcome.Nack or SettleOutcome.Close or SettleOutcome.Skip or SettleOutcome.Continue
+                    or SettleOutcome.Recall => settle.DelayMs is null,
                 SettleOutcome.PassOn => settle is { DelayMs: null, Receipts.Count: 1 },
                 _ => false,
             });

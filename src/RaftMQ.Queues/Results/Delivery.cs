@@ -21,6 +21,9 @@ public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position,
     /// <inheritdoc cref="QueueSettings.HidesFailures"/>
     public bool HidesFailures { get; init; }
 
+    /// <summary>Whether the message has a group in its queue.</summary>
+    public bool HasGroup { get; init; }
+
     /// <summary>Whether the message was read from a stream. Such a delivery has no holder, and is not replicated.</summary>
     public bool IsOfStream => QueueType == QueueType.Stream;
 

@@ -5,9 +5,6 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
     /// <summary>A quorum queue has 32 strict priorities, as in RabbitMQ 4.3.</summary>
     private const int HighestQuorumPriority = 31;
 
-    /// <summary>The priority that a quorum queue gives to a message without one.</summary>
-    private const int NormalQuorumPriority = 4;
-
     /// <summary>Adds a message at the end of a queue.</summary>
     /// <param name="origin">The route by which the message reached the queue; null if the message was published by the name of
     /// the queue.</param>
@@ -42,7 +39,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
             // The content has the exchange and the routing key, so a plain origin would only cost memory.
             bool isPlain = origin is { Deaths.Count: 0, HasMoreKeys: false, WasDelayed: false, Notes.IsEmpty: true };
             origin = isPlain ? null : origin;
-            queue.HasIgnoredOptions |= holder == Holder.Delayed || message is { Priority: > 0 } or { TimeToLiveMs: not null };
+            queue.HasIgnoredOptions |= holder == Holder.Delayed || AsksForPriority(message) || message.TimeToLiveMs is not null;
             (message, holder) = (message.Renewed(keepsTime ? message.PublishedMs : state.NowMs, origin is not null), 0);
         }
         else
@@ -125,12 +122,14 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
         scope.Change(queue);
     }
 
+    private static bool AsksForPriority(in Message message) => message.Priority is > 0 and not Message.NormalPriority;
+
     private static ulong NextPosition(Queue queue, in Message message)
     {
         int priority = queue.Settings.Type == QueueType.Quorum
-            ? Math.Min((int?)message.Priority ?? NormalQuorumPriority, HighestQuorumPriority)
+            ? Math.Min((int?)message.Priority ?? Message.NormalPriority, HighestQuorumPriority)
             : Math.Min(message.Priority ?? 0, queue.Settings.MaxPriority);
-        queue.HasIgnoredOptions |= priority == 0 && message.Priority > 0;
+        queue.HasIgnoredOptions |= priority == 0 && AsksForPriority(message);
         return Position.Of(priority, queue.NextSequence++);
     }
 

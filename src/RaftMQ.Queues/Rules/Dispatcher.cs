@@ -50,6 +50,16 @@ internal sealed class Dispatcher(
         return done;
     }
 
+    public void Deliver(Queue queue, in StoredMessage stored, ulong to, Message.Flag flags)
+    {
+        Consumer consumer = state.Consumers.Find(to)!;
+        if (!sharing.TryWait(consumer) && moves.TryDeliver(queue, stored, to, consumer, long.MaxValue, flags))
+        {
+            RoundRobin.OnServed(state, queue, consumer);
+            sharing.OnDelivered(consumer);
+        }
+    }
+
     /// <summary>A delay queue outlives its exchange until its last message has left.</summary>
     private bool IsUnusedDelayQueue(Queue queue) => queue is { IsDelayQueue: true, Messages.Count: 0 }
         && state.Topology.Find(queue.Host.Id, new Utf8Text(queue.Name.Utf8)) is not { Settings.IsDelayed: true };
@@ -146,16 +156,6 @@ internal sealed class Dispatcher(
         }
 
         return true;
-    }
-
-    private void Deliver(Queue queue, in StoredMessage stored, ulong to, Message.Flag flags)
-    {
-        Consumer consumer = state.Consumers.Find(to)!;
-        if (!sharing.TryWait(consumer) && moves.TryDeliver(queue, stored, to, consumer, long.MaxValue, flags))
-        {
-            RoundRobin.OnServed(state, queue, consumer);
-            sharing.OnDelivered(consumer);
-        }
     }
 
     private void ReturnFirst(Queue queue, Consumer ended)

@@ -95,6 +95,48 @@ internal sealed class Grouping(EngineState state, RequestScope scope)
         }
     }
 
+    /// <summary>
+    /// Activates the first blocked message of a group beyond the limit, if an active message is the last one of that group. The
+    /// caller must deliver the result to the holder of the active message.
+    /// </summary>
+    /// <returns>Null if there is no such message, or if it must be delivered alone.</returns>
+    public StoredMessage? ActivateAfter(Queue queue, ulong position)
+    {
+        scope.Work += Work.Group;
+        if (queue.Messages.Groups is not { } groups || groups.Find(position) is not { IsActive: true, Group: var group }
+            || groups.ActiveAfter(group, position) is not null || groups.FirstBlocked(group) is not { } next)
+        {
+            return null;
+        }
+
+        queue.Messages.TryGet(next, out StoredMessage blocked);
+        if (IsSuspect(queue, blocked.Message) || Position.SequenceOf(next) < Position.SequenceOf(position))
+        {
+            return null;
+        }
+
+        groups.SetActive(next, true);
+        return blocked;
+    }
+
+    /// <summary>The last active message of a group, if it exceeds the limit and directly follows a message.</summary>
+    public StoredMessage? FindSurplusAfter(Queue queue, ulong position)
+    {
+        scope.Work += Work.Group;
+        if (queue.Messages.Groups is not { } groups || groups.Find(position) is not { Group: var group }
+            || queue.Settings.MaxPerGroup == 0 || groups.CountActive(group) <= queue.Settings.MaxPerGroup
+            || groups.ActiveAfter(group, position) is not { } next || groups.ActiveAfter(group, next) is not null)
+        {
+            return null;
+        }
+
+        queue.Messages.TryGet(next, out StoredMessage surplus);
+        return surplus;
+    }
+
+    private static bool IsSuspect(Queue queue, in Message message) =>
+        queue.Settings is { IsolatePoison: true, MaxFailures: > 0 and var max } && message.Failures * 2 >= max;
+
     private static bool HasSpace(Queue queue, ulong group) =>
         queue.Settings.MaxPerGroup == 0 || queue.Messages.Groups!.CountActive(group) < queue.Settings.MaxPerGroup;
 
@@ -119,7 +161,7 @@ internal sealed class Grouping(EngineState state, RequestScope scope)
     private void Offer(Queue queue, ulong position, in Message message)
     {
         queue.LastRepeatableEntry = scope.IsStoringPlainPublish ? queue.LastRepeatableEntry : state.LastIndex;
-        if (queue.Settings is { IsolatePoison: true, MaxFailures: > 0 and var max } && message.Failures * 2 >= max)
+        if (IsSuspect(queue, message))
         {
             queue.Messages.AddHeld(position, message, Holder.Isolated, state.NowMs + EngineLimits.IsolationMs);
         }

@@ -43,7 +43,8 @@ internal sealed class RequestRules
             state, scope, _router, space, arrivals, deduplication, replacements, recipients, RetainedCopies, routineDrops);
         Receiving = new Receiving(state, scope, Moves, grouping, _packing);
         Subscribing = new Subscribing(state, scope, Moves, sharing, _dispatcher);
-        Settling = new Settling(state, scope, Moves, Subscribing, recipients, new Noting(state, scope, space), _packing);
+        Settling = new Settling(
+            state, scope, Moves, Subscribing, recipients, new Noting(state, scope, space), _packing, grouping, _dispatcher);
         Queues = new QueueChanges(state, scope, removal, Trashing);
         Topology = new TopologyChanges(state, scope, removal, arrivals, definitions);
         state.Topology.OnDeleted = Topology.OnDeleted;

@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Executes <see cref="Settle"/>. Only a stale fence refuses the request. Each receipt has its own result.</summary>
 internal sealed class Settling(
     EngineState state, RequestScope scope, MessageMoves moves, Subscribing subscribing, Recipients recipients, Noting noting,
-    Packing packing)
+    Packing packing, Grouping grouping, Dispatcher dispatcher)
 {
     public RequestResult Execute(in Settle settle)
     {
@@ -102,6 +102,14 @@ internal sealed class Settling(
         {
             Skip(queue, stored, mayPassOn: settle.Outcome == SettleOutcome.PassOn);
         }
+        else if (settle.Outcome == SettleOutcome.Continue)
+        {
+            Continue(queue, stored);
+        }
+        else if (settle.Outcome == SettleOutcome.Recall)
+        {
+            Recall(queue, stored);
+        }
         else
         {
             End(queue, stored, settle);
@@ -115,6 +123,29 @@ internal sealed class Settling(
         if (stored.UntilMs != long.MaxValue)
         {
             queue.Messages.Extend(stored, state.NowMs + leaseMs);
+        }
+    }
+
+    private void Continue(Queue queue, in StoredMessage stored)
+    {
+        if (state.Consumers.Find(stored.Holder) is not { IsFree: true, Pool: null } consumer || queue.IsPaused
+            || (queue.Settings.SingleActiveConsumer && queue.Consumers.Next(queue, idle: false) != consumer.Id))
+        {
+            return;
+        }
+
+        if (grouping.ActivateAfter(queue, stored.Position) is { } next)
+        {
+            dispatcher.Deliver(queue, next, consumer.Id, Message.Flag.None);
+        }
+    }
+
+    private void Recall(Queue queue, in StoredMessage stored)
+    {
+        if (state.Consumers.Find(stored.Holder) is not null
+            && grouping.FindSurplusAfter(queue, stored.Position) is { } surplus && surplus.Holder == stored.Holder)
+        {
+            End(queue, surplus, new Settle(queue.Id, SettleOutcome.Release, Receipts: default));
         }
     }
 

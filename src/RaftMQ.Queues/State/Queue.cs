@@ -428,6 +428,7 @@ internal sealed class Queue(
             Origin = Messages.OriginOf(position, message),
             QueueType = Settings.Type,
             HidesFailures = Settings.HidesFailures,
+            HasGroup = Messages.Groups?.Find(position) is not null,
         };
 
     /// <summary>Adds to the delivery counters of the queue and of its virtual host.</summary>

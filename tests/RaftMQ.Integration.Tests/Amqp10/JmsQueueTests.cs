@@ -1,4 +1,6 @@
 using RaftMQ.Broker;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Views;
 using RaftMQ.Testing.Amqp10;
 
 namespace RaftMQ.Integration.Tests.Amqp10;
@@ -74,17 +76,32 @@ public sealed class JmsQueueTests : Amqp10Test
     }
 
     [Theory]
-    [InlineData("source")]
-    [InlineData("target")]
-    public async Task A_bare_name_with_the_capability_queue_creates_a_durable_queue(string terminus)
+    [InlineData("source", "queue")]
+    [InlineData("target", "queue")]
+    [InlineData("target", "other")]
+    public async Task A_bare_name_creates_a_durable_queue_that_limits_failures_and_orders_groups(string terminus, string capability)
     {
-        RawLink link = await AttachAsync(Session, terminus, "orders", "queue");
+        RawLink link = await AttachAsync(Session, terminus, "orders", capability);
 
         link.Attached.Text($"{terminus}.address").ShouldBe("orders");
         await Client.CloseAsync();
-        (await CountsAsync("orders")).ShouldNotBeNull();
+        QueueInfo queue = (await Cluster.QueuesOf(1).ReadAsync(state => state.FindQueue(QueueName.Of("orders")), default)).Value!;
+        queue.Settings.MaxFailures.ShouldBeGreaterThan(0);
+        queue.Settings.MaxPerGroup.ShouldBe(1);
         await DeclareAsync("orders");
     }
+
+    [Fact]
+    public async Task A_bare_name_is_not_decoded()
+    {
+        await (await Session.SenderAsync("%71")).PublishAsync("m");
+
+        await WhenCountsAsync(ready: 1, unacked: 0, "%71");
+    }
+
+    [Fact]
+    public async Task A_temporary_queue_that_has_ended_is_not_created_again() =>
+        (await ConditionAsync(AttachAsync(Session, "target", "replies", "temporary-queue"))).ShouldBe("amqp:not-found");
 
     [Fact]
     public async Task An_existing_queue_keeps_its_settings_and_only_a_missing_one_needs_the_permission_to_configure()
@@ -117,56 +134,6 @@ public sealed class JmsQueueTests : Amqp10Test
             RawMessage.Data("m")));
 
         state.Name.ShouldBe(outcome);
-    }
-
-    /// <summary>Spring opens and closes a consumer for each transaction, and Qpid JMS then releases its whole prefetch.</summary>
-    [Fact]
-    public async Task A_released_message_of_a_quorum_queue_does_not_approach_the_delivery_limit()
-    {
-        await DeclareAsync("orders", ("x-queue-type", "quorum"), ("x-delivery-limit", 1));
-        await FillAsync(1, "orders");
-        RawLink link = await Session.AttachReceiverAsync(null, ("source", SourceOf("JMS")));
-        await link.FlowAsync(5);
-
-        for (int i = 0; i < 5; i++)
-        {
-            RawDelivery delivery = await link.ReceiveAsync();
-            (delivery.Message.Header["delivery-count"] ?? 0u).ShouldBe(0u);
-            await Session.SettleAsync(delivery.Id, Released);
-        }
-    }
-
-    /// <summary>Spring's <c>JmsTemplate</c> takes one message of its prefetch, and then closes the consumer.</summary>
-    [Theory]
-    [InlineData("detach", "JMS", 0u)]
-    [InlineData("end", "JMS", 0u)]
-    [InlineData("close", "JMS", 0u)]
-    [InlineData("crash", "JMS", 1u)]
-    [InlineData("detach", "only the capability", 1u)]
-    [InlineData("end", "only the capability", 1u)]
-    [InlineData("close", "only the capability", 1u)]
-    [InlineData("detach", "only the default outcome", 1u)]
-    public async Task The_prefetch_of_a_JMS_consumer_fails_only_in_a_crash(string end, string source, uint failures)
-    {
-        await DeclareAsync("orders", ("x-queue-type", "quorum"));
-        await FillAsync(3, "orders");
-        RawSession session = await BeginAsync();
-        RawLink link = await session.AttachReceiverAsync(null, ("source", SourceOf(source)));
-        await link.FlowAsync(1_000);
-        await session.AcceptAsync((await link.ReceiveAsync(3))[0]);
-        await WhenCountsAsync(ready: 0, unacked: 2, "orders");
-
-        await (end switch
-        {
-            "detach" => link.DetachAsync(),
-            "end" => session.EndAsync(),
-            "close" => session.Client.CloseAsync(),
-            _ => Task.Run(session.Client.Dispose),
-        });
-
-        RawDelivery[] again = await (await Session.ReceiverAsync("/queues/orders", 2)).ReceiveAsync(2);
-        again.Select(each => (each.Text, (uint?)each.Message.Header["delivery-count"] ?? 0))
-            .ShouldBe([("2", failures), ("3", failures)]);
     }
 
     [Fact]
@@ -237,11 +204,6 @@ public sealed class JmsQueueTests : Amqp10Test
     private static RawMessage ToJmsQueue(string queue) => RawMessage.Of(
         RawMessage.AnnotationsSection(("x-opt-jms-dest", (sbyte)0)), new Composite("properties", ("to", queue)),
         RawMessage.Data("m"));
-
-    /// <summary>The source of a JMS consumer has the capability "queue", and a failure as its default outcome.</summary>
-    private static Composite SourceOf(string kind) => new(
-        "source", ("address", "orders"), ("capabilities", kind == "only the default outcome" ? "other" : "queue"),
-        ("default-outcome", kind == "only the capability" ? Released : new Composite("modified", ("delivery-failed", true))));
 
     private static Task<RawLink> AttachAsync(RawSession session, string terminus, string address, string capability)
     {

@@ -34,8 +34,6 @@ public sealed class LinkAddressTests : Amqp10Test
 
     [Theory]
     [InlineData("/queues/missing", "amqp:not-found")]
-    [InlineData("missing", "amqp:not-found")]
-    [InlineData("%71", "amqp:not-found")]
     [InlineData("/queues/q/more", "amqp:invalid-field")]
     [InlineData("/queues/%7", "amqp:invalid-field")]
     [InlineData("/queue/q", "amqp:invalid-field")]

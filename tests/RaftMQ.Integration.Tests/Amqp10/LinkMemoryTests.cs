@@ -54,7 +54,7 @@ public sealed class LinkMemoryTests : Amqp10Test
 
         await coordinator.SendAsync(new string('x', 300_000));
 
-        (await ErrorAsync(Client)).ShouldBe("detach amqp:link:message-size-exceeded");
+        (await ErrorAsync(Client)).ShouldBe("disposition amqp:link:message-size-exceeded");
         coordinator.Attached["max-message-size"].ShouldBe(128UL * 1024);
     }
 }

@@ -176,30 +176,54 @@ public sealed class PublishingTests : Amqp10Test
     [InlineData("too large", "amqp:link:message-size-exceeded")]
     [InlineData("malformed", "amqp:decode-error")]
     [InlineData("no body", "amqp:decode-error")]
-    [InlineData("another format", "amqp:not-implemented")]
-    public async Task An_invalid_message_detaches_its_link_and_the_other_links_go_on(string fault, string condition)
+    public async Task An_invalid_message_is_rejected_and_its_link_goes_on(string fault, string condition)
     {
         await LimitAsync(EngineLimit.MaxMessageBytes, 200_000);
         RawSession session = await BeginAsUserAsync("", ".*", "");
         RawLink link = await session.SenderAsync(Queue);
-        RawLink other = await session.SenderAsync(Queue);
         RawMessage message = fault switch
         {
             "another user" => RawMessage.Of(new Composite("properties", ("user-id", "boss"u8.ToArray())), RawMessage.Data("m")),
             "too large" => new string('x', 900_000),
             "malformed" => new RawMessage(((RawMessage)"hello").Bytes[..^1]),
-            "no body" => RawMessage.Of(new Composite("header", ("durable", true))),
-            _ => "m",
+            _ => RawMessage.Of(new Composite("header", ("durable", true))),
         };
 
         uint before = await link.SendAsync("before");
-        await link.SendAsync(message, ("message-format", fault == "another format" ? 0x80013700 : 0));
+        uint invalid = await link.SendAsync(message);
+        uint after = await link.SendAsync("after");
+
+        (await link.OutcomeAsync(before)).Name.ShouldBe("accepted");
+        (await link.OutcomeAsync(invalid)).Text("error.condition").ShouldBe(condition);
+        (await link.OutcomeAsync(after)).Name.ShouldBe("accepted");
+        await WhenCountsAsync(ready: 2, unacked: 0);
+    }
+
+    [Fact]
+    public async Task Another_format_detaches_its_link_and_the_other_links_go_on()
+    {
+        RawLink link = await Session.SenderAsync(Queue);
+        RawLink other = await Session.SenderAsync(Queue);
+
+        uint before = await link.SendAsync("before");
+        await link.SendAsync("m", ("message-format", 0x80013700));
         await link.SendAsync("after");
 
         (await link.OutcomeAsync(before)).Name.ShouldBe("accepted");
-        (await link.WhenDetachedAsync()).Text("error.condition").ShouldBe(condition);
+        (await link.WhenDetachedAsync()).Text("error.condition").ShouldBe("amqp:not-implemented");
         (await other.PublishAsync("other")).Name.ShouldBe("accepted");
         await WhenCountsAsync(ready: 2, unacked: 0);
+    }
+
+    [Fact]
+    public async Task A_settled_message_that_is_too_large_ends_the_session()
+    {
+        await LimitAsync(EngineLimit.MaxMessageBytes, 200_000);
+        RawSession session = await BeginAsync();
+
+        await (await session.SenderAsync(Queue)).SendAsync(new string('x', 900_000), ("settled", true));
+
+        (await ErrorAsync(session.Client)).ShouldBe("end amqp:link:message-size-exceeded");
     }
 
     [Fact]

@@ -112,10 +112,13 @@ public sealed class Amqp10ListTests : IAsyncLifetime
     {
         RawSession session = await BeginAsync(container, name);
         RawLink sender = await session.SenderAsync("/queues/q");
-        RawLink receiver = await session.ReceiverAsync("/queues/q", credit: 5);
+        RawLink receiver = await session.ReceiverAsync("/queues/q", credit: 1);
         await _cluster.SampleAsync();
         await sender.PublishAsync(RawMessage.Of(new Composite("properties", ("message-id", "4711")), RawMessage.Data("a")));
-        await session.SettleAsync((await receiver.ReceiveAsync()).Id, new Composite("released"));
+        RawDelivery delivery = await receiver.ReceiveAsync();
+        await receiver.FlowAsync(0);
+        await session.SettleAsync(delivery.Id, new Composite("released"));
+        await receiver.FlowAsync(5);
         await session.AcceptAsync(await receiver.ReceiveAsync());
 
         JsonElement[] events = [];

@@ -38,6 +38,23 @@ public sealed class DeliveriesTests : MqttTest
         (await FindQueueAsync("mqtt-subscription-aqos1"))!.Counters[Departure.Rejected].ShouldBe(rejected);
     }
 
+    [Theory]
+    [InlineData("", 20)]
+    [InlineData("21 0019", 25)]
+    public async Task A_lasting_session_with_QoS_2_has_20_open_deliveries_unless_it_names_a_maximum(string properties, int window)
+    {
+        Device device = await SubscriberAsync("a", "t", 2, $"{Lasting} {properties}");
+        await (await ConnectAsync("p")).SendAsync([.. Enumerable.Range(1, 30).Select(id => $"34 [ 't' {id:X4} 00 ]")]);
+
+        await device.ExpectAsync([.. Enumerable.Range(1, window).Select(id => $"34 [ 't' {id:X4} 00 ]")]);
+        await device.SendAsync("50 [ 0001 ]");
+        await device.ExpectAsync("62 [ 0001 ]");
+        await device.ExpectNothingAsync();
+        await device.SendAsync("70 [ 0001 ]");
+
+        await device.ExpectAsync($"34 [ 't' {window + 1:X4} 00 ]");
+    }
+
     [Fact]
     public async Task A_repeated_PUBREC_gets_PUBREL_again_and_only_PUBCOMP_frees_the_place()
     {

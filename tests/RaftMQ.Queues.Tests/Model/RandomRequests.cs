@@ -435,7 +435,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             .Where(other => other.Queue == queue && random.OneIn(4)).Select(other => other.Receipt)];
         receipt = random.OneIn(30) ? receipt with { DeliveryCount = receipt.DeliveryCount + 1 } : receipt;
         SettleOutcome outcome = topology.HasCircle && random.OneIn(2) ? random.Pick(SettleOutcome.Reject, SettleOutcome.Fail)
-            : random.Pick(Enum.GetValues<SettleOutcome>());
+            : random.Pick([.. Enum.GetValues<SettleOutcome>().Where(each => each < SettleOutcome.Continue)]);
         long? delay = outcome switch
         {
             SettleOutcome.Extend => random.Next(1, 40),
@@ -443,6 +443,12 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             _ => null,
         };
         others = outcome == SettleOutcome.PassOn ? [] : others;
+        if (outcome is SettleOutcome.Extend or SettleOutcome.Skip && model.Features.ContinuesGroups && topology.HasGroups)
+        {
+            outcome = model.NowMs % 3 == 0 ? SettleOutcome.Recall : SettleOutcome.Continue;
+            delay = null;
+        }
+
         return new Settle(random.OneIn(50) ? 99 : queue, outcome, ReceiptList.Of([receipt, .. others]))
         {
             DelayMs = delay,

@@ -34,6 +34,37 @@ internal sealed partial class ModelQueue
         }
     }
 
+    /// <summary>The holder of the last active message of a group also gets the next blocked one.</summary>
+    private void Continue(ModelMessage message, ModelConsumer? holder)
+    {
+        ModelMessage? next = Messages.Where(other => other.Holder == Holder.Blocked && other.Group == message.Group)
+            .MinBy(other => Position.SequenceOf(other.Position));
+        bool mayReceive = holder is { Pool: null } && HasSpace(holder) && !IsPaused
+            && (!Settings.SingleActiveConsumer || Next(idle: false) == holder);
+        if (mayReceive && message.IsActive && ActiveAfter(message) is [] && next is not null
+            && Position.SequenceOf(next.Position) > Position.SequenceOf(message.Position)
+            && !(Settings is { IsolatePoison: true, MaxFailures: > 0 } && 2 * next.Failures >= Settings.MaxFailures))
+        {
+            engine.Record("continues a group");
+            next.IsActive = true;
+            Deliver(next, holder!, isAlone: false);
+        }
+    }
+
+    /// <summary>Takes back the last active message of a group that is over its limit, if the same consumer has it.</summary>
+    private void Recall(ModelMessage message, ModelConsumer? holder)
+    {
+        if (holder is not null && ActiveAfter(message) is [var last] && last.Holder == holder.Id && Settings.MaxPerGroup > 0
+            && Messages.Count(other => other.IsActive && other.Group == message.Group) > Settings.MaxPerGroup)
+        {
+            engine.Record("recalls a message");
+            Return(last, closesReceipt: true, SettleOutcome.Release);
+        }
+    }
+
+    private ModelMessage[] ActiveAfter(ModelMessage message) => [.. Messages.Where(other =>
+        other.IsActive && other.Group == message.Group && Position.SequenceOf(other.Position) > Position.SequenceOf(message.Position))];
+
     /// <summary>A message with a group is blocked first, and becomes active if it is its turn.</summary>
     private void Join(ModelMessage message)
     {

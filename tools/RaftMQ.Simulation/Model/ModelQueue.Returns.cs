@@ -46,7 +46,8 @@ internal sealed partial class ModelQueue
         }
 
         ModelMessage message = Find(receipt.Position)!;
-        UsedMs = Holder.IsReceive(message.Holder) && outcome != SettleOutcome.Extend ? engine.NowMs : UsedMs;
+        bool isKept = outcome is SettleOutcome.Extend or SettleOutcome.Continue or SettleOutcome.Recall;
+        UsedMs = Holder.IsReceive(message.Holder) && !isKept ? engine.NowMs : UsedMs;
         ModelConsumer? holder = Consumers.Find(consumer => consumer.Id == message.Holder);
         (bool hadSpace, bool hadReady) = (holder is not null && HasSpace(holder), HasReady);
         if (!settle.Notes.IsEmpty)
@@ -77,6 +78,12 @@ internal sealed partial class ModelQueue
             case SettleOutcome.Reject:
                 (message.IsReceiptClosed, message.IsRedelivered) = (true, true);
                 engine.DeadLetters.Die(this, message, DeathReason.Rejected);
+                break;
+            case SettleOutcome.Continue:
+                Continue(message, holder);
+                break;
+            case SettleOutcome.Recall:
+                Recall(message, holder);
                 break;
             case SettleOutcome.Unseen:
                 message.IsReceiptClosed = true;

@@ -26,8 +26,10 @@ public sealed class FilteredStreamTests : ChannelTest
             .ShouldBe(Enumerable.Range(0, 31).Where(i => i % 3 != 1).Select(i => $"{i}"));
     }
 
-    [Fact]
-    public async Task A_filter_sees_the_headers_of_a_message_from_AMQP_0_9_1()
+    [Theory]
+    [InlineData("c = 'red'", "sql-filter", 0x120UL)]
+    [InlineData("c in ('red')", "jms-selector", 0x468C_0000_0004UL)]
+    public async Task A_filter_sees_the_headers_of_a_message_from_AMQP_0_9_1(string text, string name, ulong descriptor)
     {
         await DeclareAsync("s", ("x-queue-type", "stream"));
         foreach (string color in (string[])["blue", "red"])
@@ -37,15 +39,15 @@ public sealed class FilteredStreamTests : ChannelTest
         }
 
         using RawAmqp10Client client = await RawAmqp10Client.OpenAsync(Cluster.PortOf(1));
-        RawLink receiver = await ReadAsync(await client.BeginAsync(), "c = 'red'");
+        RawLink receiver = await ReadAsync(await client.BeginAsync(), text, name, descriptor);
 
         (await receiver.ReceiveAsync()).Text.ShouldBe("red");
     }
 
-    private static Task<RawLink> ReadAsync(RawSession session, string sql)
+    private static Task<RawLink> ReadAsync(RawSession session, string sql, string name = "sql-filter", ulong descriptor = 0x120)
     {
         Dictionary<object, object?> filters =
-            SymbolMap(("rabbitmq:stream-offset-spec", "first"), ("sql-filter", new Described(0x120UL, sql)));
+            SymbolMap(("rabbitmq:stream-offset-spec", "first"), (name, new Described(descriptor, sql)));
         var source = new Composite("source", ("address", "/queues/s"), ("filter", filters));
         return session.ReceiverAsync(null, 100, ("source", source));
     }

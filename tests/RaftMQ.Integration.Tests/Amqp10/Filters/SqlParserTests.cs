@@ -51,6 +51,21 @@ public sealed class SqlParserTests
         + "application_properties.i = i; s LIKE 'a!%b!__' ESCAPE '!'; s NOT LIKE 'A%'; (s LIKE 'a%') IN ((y LIKE 's__'))", true);
 
     [Theory]
+    [InlineData("i between 1 and 9; i NOT BETWEEN 6 AND 9 and t; t = true; d = 2.5f; d = 25e-1; i = 5L; c = 0x41; d > .5", true)]
+    [InlineData("JMSType = 'Hello'; JMSPriority = 4; JMSTimestamp = 1000500; JMSXGroupID is null; \"a b]\" = 1", true)]
+    [InlineData("i BETWEEN 6 AND no; s like 'A%'; q in ('a', 'b')", false)]
+    [InlineData("no BETWEEN 1 AND 9; i BETWEEN 1 AND no; date = 1", null)]
+    public Task A_selector_has_the_words_and_numbers_of_JMS(string expressions, bool? result) =>
+        RequireAsync(expressions, result, isSelector: true);
+
+    [Theory]
+    [InlineData("i = 010", "an octal number")]
+    [InlineData("JMSDeliveryMode = 'PERSISTENT'", "only JMSPriority")]
+    [InlineData("i BETWEEN 1", "AND is expected")]
+    public void An_unsupported_selector_is_refused_with_the_reason(string selector, string reason) =>
+        Should.Throw<FormatException>(() => Parse(selector, isSelector: true)).Message.ShouldStartWith(reason);
+
+    [Theory]
     [InlineData("", "a value or a name is expected at character 1")]
     [InlineData("t = true", "write TRUE")]
     [InlineData("date = 1", "DATE is not supported")]
@@ -97,29 +112,31 @@ public sealed class SqlParserTests
             async expression =>
             {
                 Exception? error = await Record.ExceptionAsync(() => IsTrueAsync(expression));
+                Exception? ofSelector = await Record.ExceptionAsync(() => IsTrueAsync(expression, isSelector: true));
                 (error ?? new FormatException()).ShouldBeOfType<FormatException>();
+                (ofSelector ?? new FormatException()).ShouldBeOfType<FormatException>();
                 evaluated += error is null ? 1 : 0;
             });
 
         evaluated.ShouldBeInRange(500, 2_900);
     }
 
-    private static MessageCondition Parse(string expression)
+    private static MessageCondition Parse(string expression, bool isSelector = false)
     {
         var condition = new MessageCondition();
-        SqlParser.AddTo(condition, Encoding.UTF8.GetBytes(expression));
+        SqlParser.AddTo(condition, Encoding.UTF8.GetBytes(expression), isSelector);
         return condition;
     }
 
-    private static async Task<bool> IsTrueAsync(string expression) =>
-        await Parse(expression).IsMetAsync(header: default, Properties, Fields, DateMs);
+    private static async Task<bool> IsTrueAsync(string expression, bool isSelector = false) =>
+        await Parse(expression, isSelector).IsMetAsync(header: default, Properties, Fields, DateMs);
 
     /// <param name="result">Null if neither the expression nor its negation is true.</param>
-    private static async Task RequireAsync(string expressions, bool? result)
+    private static async Task RequireAsync(string expressions, bool? result, bool isSelector = false)
     {
         foreach (string expression in expressions.Split("; "))
         {
-            (await IsTrueAsync(expression), await IsTrueAsync($"NOT ({expression})"))
+            (await IsTrueAsync(expression, isSelector), await IsTrueAsync($"NOT ({expression})", isSelector))
                 .ShouldBe((result == true, result == false), expression);
         }
     }

@@ -61,8 +61,7 @@ public sealed class StreamFiltersTests
             [OfProperties(("subject", 5))], [OfProperties(("color", "a"))], [OfApplication(("s", "&x"))],
             [OfApplication(("i", new object[] { 5 }))], [OfApplication(fields)], [new Described(0x174UL, "no map")],
         ];
-        object[] unknown =
-            [new Described(0x468C_0000_0004UL, "color = 'red'"), Named("apache.org:no-local-filter:list", null), 1];
+        object[] unknown = [new Described(0x468C_0000_0003UL, "no-local"), Named("apache.org:no-local-filter:list", null), 1];
 
         invalid.Select(ConditionOf).ShouldAllBe(condition => condition == Conditions.InvalidField);
         unknown.Select(filter => ConditionOf([filter])).ShouldAllBe(condition => condition == Conditions.NotImplemented);

@@ -79,21 +79,6 @@ public sealed class UnsettledMessagesTests : ConnectionTest
     }
 
     [Fact]
-    public void Each_queue_has_the_time_of_its_oldest_unsettled_message()
-    {
-        using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
-        Deliver(unsettled, 4);
-        unsettled.TakeAll();
-        unsettled.Return([Sent(1, queue: 7), Sent(4, queue: 8), Sent(2, queue: 8), Sent(3, queue: 7)], 4);
-
-        unsettled.OldestOfEachQueue().OrderBy(each => each.Key).Select(each => each.Value).ShouldBe([1L, 2L]);
-        unsettled.Take(1);
-        unsettled.OldestOfEachQueue().OrderBy(each => each.Key).Select(each => each.Value).ShouldBe([3L, 2L]);
-
-        static UnsettledMessage Sent(ulong tag, uint queue) => new(tag, new DeliveryReceipt(queue, default), (long)tag);
-    }
-
-    [Fact]
     public void Each_rollback_returns_its_own_settlements_once_and_frees_the_memory_of_the_transaction()
     {
         using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);

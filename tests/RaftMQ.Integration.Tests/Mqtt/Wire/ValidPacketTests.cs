@@ -49,7 +49,7 @@ public sealed class ValidPacketTests
 
         (packet.Version, packet.CleanStart, (int)packet.KeepAliveSeconds).ShouldBe((MqttVersion.V5, true, 60));
         (packet.ClientId, packet.UserName, packet.AuthenticationMethod).ShouldBe(("c", "u", "m"));
-        (packet.SessionExpirySeconds, (int)packet.ReceiveMaximum, packet.MaximumPacketSize).ShouldBe((5u, 6, 7u));
+        (packet.SessionExpirySeconds, (int?)packet.ReceiveMaximum, packet.MaximumPacketSize).ShouldBe((5u, 6, 7u));
         ((int)packet.TopicAliasMaximum, packet.RequestProblemInformation).ShouldBe((8, false));
         packet.Password.ShouldBe("p"u8.ToArray());
         packet.UserProperties.ShouldBe([new("k", "v")]);
@@ -63,7 +63,7 @@ public sealed class ValidPacketTests
     {
         ConnectPacket packet = Read<ConnectPacket>("10 [ 'MQTT' 05 00 0000 00 0004 EFBBBF63 ]");
 
-        (packet.ClientId, (int)packet.ReceiveMaximum, packet.RequestProblemInformation).ShouldBe(("\uFEFFc", 65_535, true));
+        (packet.ClientId, (int?)packet.ReceiveMaximum, packet.RequestProblemInformation).ShouldBe(("\uFEFFc", null, true));
     }
 
     [Theory]
