@@ -7,7 +7,7 @@ namespace RaftMQ.Amqp10.Filters;
 /// The logic has three values, like that of <c>bool?</c>. The closures are static or capture only operands, so that a compiled
 /// filter does not keep the tokens.
 /// </summary>
-/// <param name="isSelector">Whether the text is a selector of JMS (JMS 2.0, section 3.8.1), which has nearly this grammar.</param>
+/// <param name="isSelector">Whether the text is a selector (JMS 2.0, section 3.8.1), which has nearly this grammar.</param>
 internal sealed class SqlParser(List<Token> tokens, MessageCondition condition, bool isSelector)
 {
     /// <summary>The properties that the headers of JMS are stored in (AMQP JMS Mapping 1.0, section 3.2.1).</summary>

@@ -205,12 +205,12 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
             return base.NextTag(delivery);
         }
 
-        if (delivery.HasGroup && Broker.Features.ContinuesGroups)
+        if (delivery.Group != 0 && Broker.Features.ContinuesGroups)
         {
             Groups ??= new UncommittedGroups(this);
         }
 
-        ulong tag = Session.Unsettled.Add(_subscription.ReceiptOf(delivery), Id, ExpiresInMsOf(delivery));
+        ulong tag = Session.Unsettled.Add(_subscription.ReceiptOf(delivery), Id, ExpiresInMsOf(delivery), delivery.Group);
         _firstTag = _firstTag == 0 ? tag : _firstTag;
         _countsFailures = !delivery.HidesFailures;
         return tag;
@@ -330,7 +330,7 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
         {
             // A drain ends at once, so the next messages of the groups must come before it.
             await _subscription.SetPrefetchAsync(Prefetch.Credit(credit));
-            Groups.ContinueAll();
+            Groups.Continue();
             await Settlements.FlushAsync();
             credit = _granted;
         }

@@ -147,7 +147,7 @@ internal abstract class IncomingLink(Amqp10Session session, Attach attach) : Lin
             : throw new Amqp10Exception(
                 Conditions.InvalidField, $"delivery {next.DeliveryId} begins before delivery {first.DeliveryId} is complete");
 
-    /// <summary>Rejects a message that is too large, after its last frame. The link stays, because clients cache their links.</summary>
+    /// <summary>Rejects a message that is too large, after its last frame. The link stays, because clients cache it.</summary>
     private void Discard(in Transfer first, bool isLast)
     {
         DropUnfinished();

@@ -190,7 +190,8 @@ internal sealed class PublisherLink(Amqp10Session session, Attach attach, Addres
 
     private Amqp10Exception ToEndOfLink(Amqp10Exception error)
     {
-        bool isOfTarget = error.Condition is Conditions.NotFound or Conditions.PreconditionFailed or Conditions.UnauthorizedAccess;
+        bool isOfTarget =
+            error.Condition is Conditions.NotFound or Conditions.PreconditionFailed or Conditions.UnauthorizedAccess;
         error.DeliveryTag = target is null && isOfTarget && error.Problem?.IsImpersonation != true ? Tag.ToArray() : null;
         return error;
     }

@@ -12,16 +12,21 @@ internal sealed class UncommittedGroups(ConsumerLink link)
     /// <summary>The engine does not remember the wish, so the link repeats it for messages that are published later.</summary>
     private const int RepeatMs = 1_000;
 
-    /// <summary>The memory of an entry in a list that grows by doubling.</summary>
-    private const int ReceiptBytes = 48;
+    /// <summary>The most groups for which the link repeats its wish. So an idle transaction costs one request a second.</summary>
+    private const int MaxRepeated = 1_000;
 
-    private List<DeliveryReceipt> _accepted = [];
+    /// <summary>The memory of a group in the two tables, which grow by doubling.</summary>
+    private const int GroupBytes = 192;
 
-    /// <summary>For how many of <see cref="_accepted"/> the link has asked.</summary>
-    private int _continued;
+    /// <summary>The last accepted message of each group. Only that message can be continued.</summary>
+    private Dictionary<uint, UnsettledMessage> _last = [];
+
+    /// <summary>The groups for whose last message the link has not asked yet.</summary>
+    private HashSet<uint> _due = [];
+    private bool _hasAsked;
     private long _repeatAtMs;
 
-    public bool IsEmpty => _accepted.Count == 0;
+    public bool IsEmpty => _last.Count == 0;
 
     private Amqp10Session Session => link.Session;
 
@@ -30,8 +35,17 @@ internal sealed class UncommittedGroups(ConsumerLink link)
     public void Add(List<UnsettledMessage> messages)
     {
         _repeatAtMs = IsEmpty ? NowMs + RepeatMs : _repeatAtMs;
-        link.Memory.Add((long)messages.Count * ReceiptBytes);
-        _accepted.AddRange(messages.Select(message => message.Receipt));
+        int groupsBefore = _last.Count;
+        foreach (UnsettledMessage message in messages)
+        {
+            if (message.Group != 0 && message.Tag > _last.GetValueOrDefault(message.Group).Tag)
+            {
+                _last[message.Group] = message;
+                _due.Add(message.Group);
+            }
+        }
+
+        link.Memory.Add((long)(_last.Count - groupsBefore) * GroupBytes);
         Session.AdjustLater(link);
     }
 
@@ -44,30 +58,53 @@ internal sealed class UncommittedGroups(ConsumerLink link)
             return true;
         }
 
-        if (NowMs >= _repeatAtMs)
+        if (NowMs >= _repeatAtMs || (_due.Count > 0 && !Unsettled().Any()))
         {
-            ContinueAll();
-        }
-        else if (Session.Unsettled.Count == 0)
-        {
-            Send(SettleOutcome.Continue, from: _continued);
+            Continue();
         }
 
         return false;
     }
 
-    public void ContinueAll()
+    public void Continue()
     {
-        _repeatAtMs = NowMs + RepeatMs;
-        Send(SettleOutcome.Continue, from: 0);
+        if (NowMs >= _repeatAtMs)
+        {
+            _repeatAtMs = NowMs + RepeatMs;
+            _due.UnionWith(_last.Keys.TakeLast(MaxRepeated));
+        }
+
+        foreach (uint group in _due)
+        {
+            Session.Settlements.Add(_last[group].Receipt, SettleOutcome.Continue);
+            _hasAsked = true;
+        }
+
+        _due.Clear();
+        Session.Settlements.Send();
     }
 
-    /// <summary>Takes back the messages that would overtake those of the transaction. Call this before those return.</summary>
+    /// <summary>
+    /// Takes back the messages that would overtake those of the transaction. Call this before those return. The client may have
+    /// such a message in its buffer; a transaction that settles it cannot commit.
+    /// </summary>
     public void OnRollback()
     {
-        if (_continued > 0)
+        if (_hasAsked)
         {
-            Send(SettleOutcome.Recall, from: 0);
+            foreach (UnsettledMessage accepted in _last.Values)
+            {
+                Session.Settlements.Add(accepted.Receipt, SettleOutcome.Recall);
+            }
+
+            foreach (UnsettledMessage later in Unsettled().Where(FollowsAccepted).ToList())
+            {
+                Session.Unsettled.Take(later.Tag);
+                Session.Dispositions.OnTakenBack(later);
+                Session.Settlements.Add(later.Receipt, SettleOutcome.Release);
+            }
+
+            Session.Settlements.Send();
         }
 
         Clear();
@@ -75,18 +112,14 @@ internal sealed class UncommittedGroups(ConsumerLink link)
 
     public void Clear()
     {
-        link.Memory.Release((long)_accepted.Count * ReceiptBytes);
-        _accepted = [];
-        _continued = 0;
+        link.Memory.Release((long)_last.Count * GroupBytes);
+        _last = [];
+        _due = [];
+        _hasAsked = false;
     }
 
-    private void Send(SettleOutcome outcome, int from)
-    {
-        if (from < _accepted.Count)
-        {
-            _accepted[from..].ForEach(receipt => Session.Settlements.Add(receipt, outcome));
-            Session.Settlements.Send();
-            _continued = _accepted.Count;
-        }
-    }
+    private bool FollowsAccepted(UnsettledMessage message) =>
+        _last.TryGetValue(message.Group, out UnsettledMessage accepted) && message.Tag > accepted.Tag;
+
+    private IEnumerable<UnsettledMessage> Unsettled() => Session.Unsettled.All.Where(message => message.Consumer == link.Id);
 }

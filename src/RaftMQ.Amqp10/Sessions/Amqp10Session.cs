@@ -375,7 +375,8 @@ internal sealed class Amqp10Session : ClientChannel
         }
 
         // A pre-settled message that is too large ends the session, as in RabbitMQ, so that a client replaces its cached link.
-        bool endsLink = error.Scope == ErrorScope.Link && (error.Condition, link) is not (Conditions.MessageSizeExceeded, PublisherLink);
+        bool endsLink = error.Scope == ErrorScope.Link
+            && (error.Condition, link) is not (Conditions.MessageSizeExceeded, PublisherLink);
         await FlushAsync();
         await (endsLink && link is not null ? link.DetachAsync(error) : EndAsync(error));
     }

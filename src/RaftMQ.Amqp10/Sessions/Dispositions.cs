@@ -245,7 +245,8 @@ internal sealed class Dispositions(Amqp10Session session) : IDisposable
                 continue;
             }
 
-            foreach (IGrouping<SettleOutcome, UnsettledMessage> same in ofLink.GroupBy(each => ToSettleOutcome(link, each, settlement)))
+            foreach (IGrouping<SettleOutcome, UnsettledMessage> same
+                in ofLink.GroupBy(each => ToSettleOutcome(link, each, settlement)))
             {
                 List<UnsettledMessage> settled = [.. same];
                 transaction.Settle(session, same.Key, settled, settlement.Details, settlement.Frame.IsSettled);
@@ -259,11 +260,11 @@ internal sealed class Dispositions(Amqp10Session session) : IDisposable
 
     private static SettleOutcome ToSettleOutcome(
         ConsumerLink? link, in UnsettledMessage message, in Settlement settlement) => settlement switch
-    {
-        { Outcome: Outcome.Accepted } => SettleOutcome.Accept,
-        { Outcome: Outcome.Released, Details.DelayMs: not null } => SettleOutcome.Release,
-        _ => link?.ToSettleOutcome(message, settlement.Outcome) ?? SettleOutcome.Release,
-    };
+        {
+            { Outcome: Outcome.Accepted } => SettleOutcome.Accept,
+            { Outcome: Outcome.Released, Details.DelayMs: not null } => SettleOutcome.Release,
+            _ => link?.ToSettleOutcome(message, settlement.Outcome) ?? SettleOutcome.Release,
+        };
 
     /// <param name="Frame">The disposition without its state.</param>
     /// <param name="Outcome">Null for the default outcome of the link.</param>

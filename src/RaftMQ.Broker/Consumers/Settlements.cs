@@ -201,6 +201,7 @@ public sealed class Settlements
 
 /// <summary>Names a delivery to a <see cref="ConnectedSession"/>, so that the client can settle the delivery.</summary>
 /// <param name="Queue">The id of the queue.</param>
+[StructLayout(LayoutKind.Auto)]
 public readonly record struct DeliveryReceipt(uint Queue, Receipt Receipt)
 {
     /// <summary>

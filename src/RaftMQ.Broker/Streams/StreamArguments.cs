@@ -35,7 +35,7 @@ public sealed record StreamArguments
 
     internal bool HasFilter => Values is not null || Condition is not null;
 
-    /// <summary>Whether the filter needs no bodies. A condition does, to tell whether a message has its original sections.</summary>
+    /// <summary>Whether the filter needs no bodies. A condition does, to tell if a message has its original sections.</summary>
     internal bool FiltersOnlyByHeader => Values is not null && Condition is null;
 
     private HashSet<Utf8Text>? Values { get; init; }

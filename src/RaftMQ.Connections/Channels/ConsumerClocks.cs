@@ -29,9 +29,9 @@ public sealed class ConsumerClocks
             seed: (Channel: (ushort)0, Message: new UnsettledMessage(ulong.MaxValue, default, 0)),
             (older, each) => each.Message.Tag < older.Message.Tag ? each : older))
         {
-            long sinceMs = before.TryGetValue(key, out (ulong Tag, long SinceMs) known) && known.Tag == oldest.Tag
-                ? known.SinceMs
-                : Math.Max(oldest.SentMs, settledMs);
+            // A channel that was opened again repeats its tags, so the same tag may be another message.
+            bool isKnown = before.TryGetValue(key, out (ulong Tag, long SinceMs) known) && known.Tag == oldest.Tag;
+            long sinceMs = Math.Max(oldest.SentMs, isKnown ? known.SinceMs : settledMs);
             _started.Add(key, (oldest.Tag, sinceMs));
             if (nowMs - sinceMs >= MinAgeMs)
             {
@@ -42,7 +42,7 @@ public sealed class ConsumerClocks
         return found;
     }
 
-    /// <summary>The id of a consumer is unique in its connection, and a transaction of another channel may have its message.</summary>
+    /// <summary>A consumer's id is unique in its connection, and a transaction of another channel may have its message.</summary>
     private static (ushort Channel, uint Consumer, uint Queue) KeyOf((ushort Channel, UnsettledMessage Message) each) =>
         (each.Message.Consumer == 0 ? each.Channel : (ushort)0, each.Message.Consumer, each.Message.Queue);
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues.State;
 
@@ -10,8 +11,8 @@ namespace RaftMQ.Connections.Channels;
 /// </param>
 public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession session) : IDisposable
 {
-    /// <summary>The memory of one entry of the table: 48 bytes of value, and its key, hash, link and bucket.</summary>
-    private const int PlaceBytes = 68;
+    /// <summary>The memory of one entry of the table: its value, and its key, hash, link and bucket.</summary>
+    private static readonly int PlaceBytes = Unsafe.SizeOf<UnsettledMessage>() + 20;
 
     /// <summary>
     /// The capacity up to which the table is not shrunk, unless memory is scarce. So a consumer with a usual prefetch causes no
@@ -52,13 +53,18 @@ public sealed class UnsettledMessages(ByteBudget.Holder memory, ConnectedSession
     /// <summary>Gives a message the next tag, and remembers the message until the client settles it.</summary>
     /// <param name="consumer">See <see cref="UnsettledMessage.Consumer"/>.</param>
     /// <param name="expiresInMs">See <see cref="UnsettledMessage.ExpiresInMs"/>.</param>
-    public ulong Add(in DeliveryReceipt receipt, uint consumer = 0, uint expiresInMs = 0)
+    /// <param name="group">See <see cref="UnsettledMessage.Group"/>.</param>
+    public ulong Add(in DeliveryReceipt receipt, uint consumer = 0, uint expiresInMs = 0, uint group = 0)
     {
         _last++;
         if (TryMakeRoom(1))
         {
-            _byTag.Add(
-                _last, new UnsettledMessage(_last, receipt, session.ClientTimeMs) { Consumer = consumer, ExpiresInMs = expiresInMs });
+            _byTag.Add(_last, new UnsettledMessage(_last, receipt, session.ClientTimeMs)
+            {
+                Consumer = consumer,
+                ExpiresInMs = expiresInMs,
+                Group = group,
+            });
         }
 
         return _last;
@@ -189,6 +195,9 @@ public readonly record struct UnsettledMessage(ulong Tag, DeliveryReceipt Receip
     /// <summary>The <see cref="Subscription.Id"/> of the consumer that has the message; 0 for none.</summary>
     public uint Consumer { get; init; }
 
-    /// <summary>When the time to live ends, counted from <see cref="SentMs"/>; 0 for never, or if the protocol needs none.</summary>
+    /// <summary>When the time to live ends, from <see cref="SentMs"/>; 0 for never, or if the protocol needs none.</summary>
     public uint ExpiresInMs { get; init; }
+
+    /// <summary>The <see cref="Delivery.Group"/>, if the protocol needs it.</summary>
+    public uint Group { get; init; }
 }

@@ -21,8 +21,8 @@ public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position,
     /// <inheritdoc cref="QueueSettings.HidesFailures"/>
     public bool HidesFailures { get; init; }
 
-    /// <summary>Whether the message has a group in its queue.</summary>
-    public bool HasGroup { get; init; }
+    /// <summary>A hash of the message's group in its queue; 0 for none.</summary>
+    public uint Group { get; init; }
 
     /// <summary>Whether the message was read from a stream. Such a delivery has no holder, and is not replicated.</summary>
     public bool IsOfStream => QueueType == QueueType.Stream;

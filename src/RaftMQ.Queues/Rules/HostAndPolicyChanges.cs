@@ -6,6 +6,9 @@ internal sealed class HostAndPolicyChanges(
 {
     private const int MaxPolicyEvents = 100;
 
+    /// <summary>Programs declare a few kinds of queues in turn, such as a work queue and its queue of dead letters.</summary>
+    private const int RecentLayers = 4;
+
     public RequestResult Execute(in RecordImport record)
     {
         scope.Work += Work.Definition + (record.Fingerprints.Length / 1024);
@@ -199,7 +202,7 @@ internal sealed class HostAndPolicyChanges(
     /// </summary>
     private void ChangePolicies(List<(Queue Queue, Policy? Policy)> queues, Policy cause)
     {
-        (SettingLayers Before, SettingLayers After, QueueSettings Settings)? last = null;
+        List<(SettingLayers Before, SettingLayers After, QueueSettings Settings)> recent = [];
         foreach ((int index, (Queue queue, Policy? found)) in queues.Index())
         {
             SettingLayers before = queue.Layers;
@@ -209,13 +212,15 @@ internal sealed class HostAndPolicyChanges(
                 state.Events.OnChanged(queue, cause.IsOperator ? before.OperatorPolicy : before.Policy, found, more);
             }
 
-            if (last is not { } known || !known.Before.IsSameAs(before) || !ReferenceEquals(PolicyIn(known.After), found))
+            int known = recent.FindIndex(each => ReferenceEquals(PolicyIn(each.After), found) && each.Before.IsSameAs(before));
+            if (known < 0)
             {
                 SettingLayers after = cause.IsOperator ? before with { OperatorPolicy = found } : before with { Policy = found };
-                last = (before, after, after.ToSettings(state.Features));
+                recent = [(before, after, after.ToSettings(state.Features)), .. recent.Take(RecentLayers - 1)];
+                known = 0;
             }
 
-            trashing.ChangeSettings(queue, last.Value.After, cause.Name, last.Value.Settings);
+            trashing.ChangeSettings(queue, recent[known].After, cause.Name, recent[known].Settings);
         }
 
         Policy? PolicyIn(SettingLayers layers) => cause.IsOperator ? layers.OperatorPolicy : layers.Policy;

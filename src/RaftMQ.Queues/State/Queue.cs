@@ -428,7 +428,7 @@ internal sealed class Queue(
             Origin = Messages.OriginOf(position, message),
             QueueType = Settings.Type,
             HidesFailures = Settings.HidesFailures,
-            HasGroup = Messages.Groups?.Find(position) is not null,
+            Group = Messages.Groups?.Find(position) is { } member ? Math.Max(1, (uint)member.Group.GetHashCode()) : 0,
         };
 
     /// <summary>Adds to the delivery counters of the queue and of its virtual host.</summary>

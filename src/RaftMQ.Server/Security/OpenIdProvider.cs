@@ -118,7 +118,9 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
     private static OpenIdResult Refused(string why) => new(null, $"the JWT {why}");
 
     private static string? TextOf(JsonElement document, string field) =>
-        document.TryGetProperty(field, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+        document.TryGetProperty(field, out JsonElement value) && value.ValueKind == JsonValueKind.String
+            ? value.GetString()
+            : null;
 
     /// <summary>
     /// Reads one entry of a key set, and ignores a malformed entry (RFC 7517, section 5). The library would refuse the whole set,

@@ -137,13 +137,7 @@ public sealed class FailingConsumerTests : Amqp10Test
     [InlineData(false)]
     public async Task A_transaction_reads_several_messages_of_a_group_and_keeps_them_from_others(bool commits)
     {
-        RawLink sender = await Session.SenderAsync("orders");
-        foreach (string text in Numbers(1, 5))
-        {
-            await sender.PublishAsync(RawMessage.Of(new Composite("properties", ("group-id", "g")), RawMessage.Data(text)));
-        }
-
-        RawLink link = await ListenAsync(Session, "orders", Released);
+        RawLink link = await GroupAsync(messages: 5);
         RawTransaction transaction = await RawTransaction.DeclareAsync(Session);
         RawDelivery first = await link.ReceiveAsync();
         RawLink other = await ListenAsync(await BeginAsync(), "orders");
@@ -168,13 +162,45 @@ public sealed class FailingConsumerTests : Amqp10Test
     }
 
     [Fact]
+    public async Task After_a_rollback_the_accepted_messages_of_a_group_stay_valid_but_the_next_one_does_not()
+    {
+        RawLink link = await GroupAsync(messages: 3);
+        await FillAsync(1);
+        await (await Session.ReceiverAsync(Queue, 1)).ReceiveAsync();
+        Cluster.Clock.Freeze();
+        RawTransaction first = await RawTransaction.DeclareAsync(Session);
+        uint one = await AcceptAsync(first);
+        uint two = await AcceptAsync(first);
+        RawDelivery third = await link.ReceiveAsync();
+        await first.RollBackAsync();
+
+        RawTransaction overtaking = await RawTransaction.DeclareAsync(Session);
+        await Session.SettleAsync(third.Id, overtaking.State(Accepted));
+        (await overtaking.CommitAsync()).Name.ShouldBe("rejected");
+        RawTransaction again = await RawTransaction.DeclareAsync(Session);
+        await Session.SettleAsync(one, again.State(Accepted));
+        await Session.SettleAsync(two, again.State(Accepted));
+
+        (await again.CommitAsync()).Name.ShouldBe("accepted");
+        (await link.ReceiveAsync()).Text.ShouldBe("3");
+
+        async Task<uint> AcceptAsync(RawTransaction transaction)
+        {
+            uint id = (await link.ReceiveAsync()).Id;
+            await Session.SettleAsync(id, transaction.State(Accepted), ("settled", false));
+            return id;
+        }
+    }
+
+    [Fact]
     public async Task A_message_without_a_priority_ranks_as_4()
     {
         await DeclareAsync("orders", ("x-max-priority", 9));
         RawLink sender = await Session.SenderAsync(Orders);
         foreach (byte? priority in (byte?[])[3, null, 5])
         {
-            await sender.PublishAsync(RawMessage.Of(new Composite("header", ("priority", priority)), RawMessage.Data($"{priority}")));
+            await sender.PublishAsync(
+                RawMessage.Of(new Composite("header", ("priority", priority)), RawMessage.Data($"{priority}")));
         }
 
         (await TextsAsync(await Session.ReceiverAsync(Orders, 3), 3)).ShouldBe(["5", "", "3"]);
@@ -188,5 +214,17 @@ public sealed class FailingConsumerTests : Amqp10Test
         var source = new Composite(
             "source", ("address", address), ("capabilities", "queue"), ("default-outcome", defaultOutcome ?? Failed));
         return session.ReceiverAsync(null, 1_000, ("source", source));
+    }
+
+    /// <summary>Publishes the numbers from 1 as one group to a new queue, and attaches a receiver.</summary>
+    private async Task<RawLink> GroupAsync(int messages)
+    {
+        RawLink sender = await Session.SenderAsync("orders");
+        foreach (string text in Numbers(1, messages))
+        {
+            await sender.PublishAsync(RawMessage.Of(new Composite("properties", ("group-id", "g")), RawMessage.Data(text)));
+        }
+
+        return await ListenAsync(Session, "orders", Released);
     }
 }

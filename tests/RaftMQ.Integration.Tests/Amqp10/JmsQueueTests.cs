@@ -79,7 +79,8 @@ public sealed class JmsQueueTests : Amqp10Test
     [InlineData("source", "queue")]
     [InlineData("target", "queue")]
     [InlineData("target", "other")]
-    public async Task A_bare_name_creates_a_durable_queue_that_limits_failures_and_orders_groups(string terminus, string capability)
+    public async Task A_bare_name_creates_a_durable_queue_that_limits_failures_and_orders_groups(
+        string terminus, string capability)
     {
         RawLink link = await AttachAsync(Session, terminus, "orders", capability);
 

@@ -63,7 +63,8 @@ internal sealed partial class ModelQueue
     }
 
     private ModelMessage[] ActiveAfter(ModelMessage message) => [.. Messages.Where(other =>
-        other.IsActive && other.Group == message.Group && Position.SequenceOf(other.Position) > Position.SequenceOf(message.Position))];
+        other.IsActive && other.Group == message.Group
+        && Position.SequenceOf(other.Position) > Position.SequenceOf(message.Position))];
 
     /// <summary>A message with a group is blocked first, and becomes active if it is its turn.</summary>
     private void Join(ModelMessage message)

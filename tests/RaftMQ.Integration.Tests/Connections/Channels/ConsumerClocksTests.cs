@@ -22,6 +22,14 @@ public sealed class ConsumerClocksTests
         AgesOf([Sent(1), Sent(4, consumer: 2)], settledMs: 6_000, nowMs: 9_000).ShouldBe([(1UL, 9_000L), (4UL, 3_000L)]);
     }
 
+    [Fact]
+    public void A_channel_that_was_opened_again_does_not_inherit_a_clock()
+    {
+        AgesOf([Sent(1, consumer: 0)], settledMs: 0, nowMs: 2_000).ShouldBe([(1UL, 2_000L)]);
+
+        AgesOf([Sent(1, consumer: 0) with { SentMs = 60_000 }], settledMs: 0, nowMs: 63_000).ShouldBe([(1UL, 3_000L)]);
+    }
+
     private static UnsettledMessage Sent(ulong tag, uint consumer = 1) => new(tag, default, 0) { Consumer = consumer };
 
     private IEnumerable<(ulong Tag, long AgeMs)> AgesOf(UnsettledMessage[] messages, long settledMs, long nowMs) =>

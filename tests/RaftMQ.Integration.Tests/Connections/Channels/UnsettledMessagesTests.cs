@@ -9,6 +9,8 @@ namespace RaftMQ.Integration.Tests.Connections.Channels;
 
 public sealed class UnsettledMessagesTests : ConnectionTest
 {
+    private const int PlaceBytes = 76;
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -69,11 +71,11 @@ public sealed class UnsettledMessagesTests : ConnectionTest
     {
         using var unsettled = new UnsettledMessages(Connection.Memory, Connection.Session);
         Deliver(unsettled, 20_000);
-        BytesOf(MemoryUse.Buffered).ShouldBeInRange(20_000 * 60, 3 * 20_000 * 60);
+        BytesOf(MemoryUse.Buffered).ShouldBeInRange(20_000 * PlaceBytes, 3 * 20_000 * PlaceBytes);
 
         unsettled.TakeAll();
 
-        BytesOf(MemoryUse.Buffered).ShouldBeLessThanOrEqualTo(8_192 * 60);
+        BytesOf(MemoryUse.Buffered).ShouldBeLessThanOrEqualTo(8_192 * PlaceBytes);
         unsettled.Dispose();
         BytesOf(MemoryUse.Buffered).ShouldBe(0);
     }
@@ -117,7 +119,7 @@ public sealed class UnsettledMessagesTests : ConnectionTest
         unsettled.TakeUpTo(999);
 
         (unsettled.FreePlaces + 1).ShouldBeInRange(minPlaces, maxPlaces);
-        BytesOf(MemoryUse.Buffered).ShouldBe((unsettled.FreePlaces + 1) * 68);
+        BytesOf(MemoryUse.Buffered).ShouldBe((unsettled.FreePlaces + 1) * PlaceBytes);
         unsettled.Dispose();
         unsettled.Count.ShouldBe(0);
     }
