@@ -156,7 +156,14 @@ public sealed record PeekedMessageResponse : MessageResponse
 /// <param name="FirstMs">When the queue first dead-lettered the message for this reason, in milliseconds since 1970.</param>
 public sealed record DeathResponse(
     string Queue, [property: AllowedValues("expired", "rejected", "failures", "queue-full")] string Reason, long Count,
-    long FirstMs);
+    long FirstMs)
+{
+    /// <summary>The exchange that the message had come through at that time. The default exchange is named amq.default.</summary>
+    public string? Exchange { get; init; }
+
+    /// <summary>The routing key that the message had at that time.</summary>
+    public string? RoutingKey { get; init; }
+}
 
 /// <summary>Where a message goes.</summary>
 [Example("""{"queue": "later"}""")]

@@ -37,4 +37,11 @@ public sealed record UserListResponse(IReadOnlyList<UserResponse> Users);
 /// <param name="Role">The role of this user.</param>
 /// <param name="Person">Who has logged in, if a group of the OpenID Connect provider has chosen the user.</param>
 public sealed record WhoAmIResponse(
-    string User, [property: AllowedValues("none", "monitor", "operator", "admin")] string Role, string? Person = null);
+    string User, [property: AllowedValues("none", "monitor", "operator", "admin")] string Role, string? Person = null)
+{
+    /// <summary>The permissions of this user. Missing if it needs none.</summary>
+    public IReadOnlyList<PermissionResponse>? Permissions { get; init; }
+
+    /// <summary>True if the user may change policies because of RabbitMQ's tag; otherwise missing.</summary>
+    public bool? Policymaker { get; init; }
+}

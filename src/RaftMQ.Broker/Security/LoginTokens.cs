@@ -62,6 +62,16 @@ internal sealed class LoginTokens(MessageBroker access)
         }
     }
 
+    /// <summary>Deletes the login tokens that a new password has ended, so that no list shows them as valid.</summary>
+    /// <param name="ofUser">The tokens that the user had before the change.</param>
+    public async Task DeleteEndedAsync(Caller caller, IEnumerable<Token> ofUser)
+    {
+        // A failure must not hide that the password is changed. Such a token no longer works, and soon expires.
+        Task deleted = Task.WhenAll(ofUser.Where(token => TokenText.IsOfLogin(token.Id))
+            .Select(token => SubmitAsync(caller, new DeleteToken(token.Id), CancellationToken.None)));
+        await deleted.Quietly();
+    }
+
     /// <exception cref="ProblemException">Too many logins or logouts of the user are waiting.</exception>
     private Task<IDisposable> WaitForTurnAsync(string user, CancellationToken cancellation)
     {

@@ -35,6 +35,23 @@ public sealed class UserSession(BrokerSession session)
         }
     }
 
+    /// <summary>The client's own user, as this node knows it now. Needs no role and no leader.</summary>
+    public WhoAmIResponse DescribeCaller()
+    {
+        Login login = session.Caller.Login;
+        Rights? rights = session.Caller.Current;
+        IEnumerable<PermissionResponse> permissions =
+            from permission in rights?.Accounts.PermissionsOf(login.User) ?? []
+            let host = session.Node.Status.VirtualHosts.Find(permission.VirtualHost)
+            where host is not null
+            select new PermissionResponse($"{host.Value.Name}", permission.Configure, permission.Write, permission.Read);
+        return new WhoAmIResponse(login.User, UserRules.NameOf(rights?.Role ?? UserRole.None), login.Person)
+        {
+            Permissions = rights?.NeedsNoPermissions == true ? null : [.. permissions],
+            Policymaker = UserRules.HasTag(rights?.Stored?.Tags, UserRules.Policymaker) ? true : null,
+        };
+    }
+
     /// <summary>All users, permissions and tokens. Needs the role admin.</summary>
     public async Task<Accounts> GetAccountsAsync()
     {
@@ -107,6 +124,7 @@ public sealed class UserSession(BrokerSession session)
         if (set.PasswordHash is not null && former is not null && !replacesGuest && !session.IsPreview)
         {
             onPasswordReplaced?.Invoke();
+            await session.Broker.LoginTokens.DeleteEndedAsync(session.Caller, accounts.TokensOf(name));
         }
 
         return isNew;

@@ -136,6 +136,8 @@ internal sealed class MessageJson
             writer.WriteString("reason", JsonNamingPolicy.KebabCaseLower.ConvertName(death.Reason.ToString()));
             writer.WriteNumber("count", death.Count);
             writer.WriteNumber("firstMs", death.FirstSeconds * 1_000);
+            writer.WriteString("exchange", death.Exchange.IsEmpty ? ExchangeResponse.DefaultName : $"{death.Exchange}");
+            writer.WriteString("routingKey", $"{death.RoutingKey}");
             writer.WriteEndObject();
         }
 

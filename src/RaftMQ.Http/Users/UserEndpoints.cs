@@ -17,8 +17,7 @@ internal static class UserEndpoints
     }
 
     /// <summary>Show the user of this request.</summary>
-    internal static Ok<WhoAmIResponse> WhoAmI(BrokerSession session) => TypedResults.Ok(new WhoAmIResponse(
-        session.Caller.Login.User, UserRules.NameOf(session.Caller.Role ?? UserRole.None), session.Caller.Login.Person));
+    internal static Ok<WhoAmIResponse> WhoAmI(BrokerSession session) => TypedResults.Ok(session.Users.DescribeCaller());
 
     /// <summary>List the users.</summary>
     internal static async Task<Ok<UserListResponse>> ListUsersAsync(BrokerSession session)

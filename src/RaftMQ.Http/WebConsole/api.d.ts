@@ -55,7 +55,7 @@ declare namespace Management {
         preview?: Api.PreviewResponse;
     };
     type ImportOptions = { report?: boolean; 'dry-run'?: boolean; 'skip-unsupported'?: boolean };
-    type Page<Item> = { items: Item[]; page_count: number };
+    type Page<Item> = { items: Item[]; page_count: number; filtered_count: number };
     type PageOptions = { page?: number; page_size?: number; name?: string };
     type Subject = { name: string; type: string; policy?: string; operator_policy?: string };
     type SubjectOptions = { vhost: string; use_regex: boolean; columns: string } & PageOptions;

@@ -24,24 +24,28 @@ interface Action<Fields extends readonly Field[], Answer, Now, Result> {
     loss?: string | ((values: ValuesOf<Fields>, now?: Now) => string);
     /** Whether the dialog shows what the request would do. The action cannot start before that. The route must have a preview. */
     previews?: boolean;
+    /** The user asks for all messages to go, so their number may grow between the preview and the change. */
+    removesAll?: boolean;
+    /** False hides the button, because the node would refuse the user. */
+    isAllowed?: boolean;
     /** What the user must type to confirm a loss. */
     name?: string;
     /** Is read again and again while the dialog is open, and `now` is the response. Without it the action cannot start. */
     reads?: ApiRequest<Now>;
-    /** The inputs. A function returns those that are shown, and all of them for empty inputs. */
-    fields?: Fields | ((inputs: Inputs) => Fields);
+    /** The inputs. An input that the user has not edited follows its `value`, which a function may take from `now`. */
+    fields?: Fields | ((edits: Inputs, now?: Now) => Fields);
     /** The curl line is made from the request. An action without a request only shows its text. */
     request?: (values: ValuesOf<Fields>, now?: Now) => ApiRequest<Answer>;
     /** The line for raftmq, if there is one. */
-    command?: (values: ValuesOf<Fields>) => IfAny<string>;
+    command?: (values: ValuesOf<Fields>, now?: Now) => IfAny<string>;
     /** Replaces the curl line of an action that sends several requests. */
     curl?: (values: ValuesOf<Fields>) => string;
     /** Whether the route accepts an Idempotency-Key. */
     takesKey?: boolean;
     /** Replaces the sending of the request. */
     send?: (request: ApiRequest, values: ValuesOf<Fields>) => Promise<Result>;
-    /** Returns a text for the user, or the next action. */
-    done?: (result: Result, values: ValuesOf<Fields>) => string | Notice | AnyAction;
+    /** Makes a text for the user from the response, or returns the next action. */
+    done?: (result: Result, values: ValuesOf<Fields>, now?: Now) => string | Notice | AnyAction;
     /** Is called if the user closes the dialog or leaves the page. */
     cancel?: () => void;
 }
@@ -50,6 +54,8 @@ interface Action<Fields extends readonly Field[], Answer, Now, Result> {
 interface Notice {
     notice: string;
     undo?: () => AnyAction;
+    /** The virtual host in which `undo` is valid. */
+    vhost?: IfAny<string>;
 }
 
 type AnyAction = Action<any, any, any, any>;
@@ -63,7 +69,7 @@ interface Field {
     id: string;
     label: string;
     /** The default is `text`. */
-    kind?: 'text' | 'number' | 'password' | 'lines' | 'file' | 'flag';
+    kind?: 'text' | 'number' | 'duration' | 'size' | 'password' | 'lines' | 'file' | 'flag';
     /** Makes the input a choice. Maps each value to its title. */
     options?: Record<string, string>;
     value?: unknown;
@@ -83,7 +89,7 @@ type Inputs = Record<string, string | boolean | File>;
 
 /** The inputs as values for a request. So the id of a field is checked against the request that gets its value. */
 type ValuesOf<Fields extends readonly Field[]> = { -readonly [Each in Fields[number] as Each['id']]?: ValueOf<Each> };
-type ValueOf<Input> = Input extends { kind: 'number' } ? number
+type ValueOf<Input> = Input extends { kind: 'number' | 'duration' | 'size' } ? number
     : Input extends { kind: 'flag' } ? boolean
     : Input extends { kind: 'file' } ? File
     : Input extends { options: infer Options } ? Exclude<keyof Options, '' | number | symbol>
@@ -129,6 +135,12 @@ interface Page {
     role?: Role;
 }
 
+/** Browsers have these parts of JSON, but TypeScript does not know them yet. */
+interface JSON {
+    parse(text: string, reviver: (key: string, value: any, context?: { source?: string }) => unknown): any;
+    rawJSON(text: string): { rawJSON: string };
+}
+
 type Role = NonNullable<Api.WhoAmIResponse['role']>;
 
 /** A point of the charts. A gap has only a time. */
@@ -151,7 +163,6 @@ interface SettingSchema {
 /** A setting of a queue, as an input (actions/queue-settings.js). */
 interface Setting extends SettingSchema, Field {
     id: SettingName;
-    unit?: string;
     /** The word for a missing value, such as `unlimited`. */
     unset?: string;
     usual?: unknown;

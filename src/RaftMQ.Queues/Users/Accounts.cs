@@ -104,6 +104,8 @@ public sealed record Accounts
 
     public Permission? FindPermission(string user, uint virtualHost) => PermissionSet.Find(KeyOf(user, virtualHost));
 
+    public IEnumerable<Permission> PermissionsOf(string user) => PermissionSet.StartingWith($"{user}\n");
+
     /// <summary>Whether a user has a topic permission in any virtual host. Allocates nothing.</summary>
     public bool HasTopicPermissions(string user) => !UsersWithTopics.IsEmpty && UsersWithTopics.Contains(user);
 

@@ -11,11 +11,11 @@ public sealed class DestructiveDialogTests(Chromium chromium, SharedCluster shar
         await cluster.SendAsync("PUT /v1/queues/precious");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/precious");
 
-        await ShouldWarnAsync("longer than 1 s will be lost", ("Time to live (ms)", "1000"));
+        await ShouldWarnAsync("longer than 1 s will be lost", ("Time to live", "1 s"));
         await ShouldWarnAsync("lost while more than 1 are", ("Message limit", "1"), ("When it is full", "drop-oldest"));
-        await ShouldWarnAsync("lost if it is unused for 1 min", ("Delete if unused for (ms)", "60000"));
-        await tab.ActAsync("Change settings", "Changed", ("Time to live (ms)", "1000"), ("Type precious to confirm", "precious"));
-        await tab.ActAsync("Change settings", "Changed", ("Time to live (ms)", "2000"), ("Message limit", "1"));
+        await ShouldWarnAsync("lost if it is unused for 1 min", ("Delete if unused for", "1 min"));
+        await tab.ActAsync("Change settings", "Changed", ("Time to live", "1 s"), ("Type precious to confirm", "precious"));
+        await tab.ActAsync("Change settings", "Changed", ("Time to live", "2s"), ("Message limit", "1"));
 
         async Task ShouldWarnAsync(string loss, params (string Label, string Value)[] inputs)
         {

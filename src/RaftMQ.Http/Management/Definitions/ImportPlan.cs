@@ -268,7 +268,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
             ForEach("vhosts", "vhost", HostFields, ReadHost, isInHost: false);
             if (file.Text(DefinitionExport.FormatField) == DefinitionExport.SingleHostFormat)
             {
-                throw Invalid("the file is the export of a single vhost", "name the target with --vhost, or in the path");
+                throw Invalid("the file is the export of a single vhost", "name the vhost to import it into");
             }
         }
         else if (file.HasContent("metadata"))

@@ -62,7 +62,8 @@ public sealed class StoredGuestTests
             (await node.TryAsync(Here, null, null)).ShouldBe(Refused);
         }
 
-        (await node.As("guest", "another").Get("/v1/whoami")).ShouldRespond(200, """{"user":"guest","role":"admin"}""");
+        (await node.As("guest", "another").Get("/v1/whoami")).ShouldRespond(
+            200, """{"user":"guest","role":"admin","permissions":[{"vhost":"/","configure":".*","write":".*","read":".*"}]}""");
     }
 
     [Fact]

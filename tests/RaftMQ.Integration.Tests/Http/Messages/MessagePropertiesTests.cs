@@ -139,7 +139,8 @@ public sealed class MessagePropertiesTests
 
         JsonElement letter = (await service.Post("/v1/queues/failed/receive")).Json.GetProperty("messages")[0];
         JsonElement death = letter.GetProperty("deaths")[0];
-        death.EnumerateObject().Select(field => field.Name).ShouldBe(["queue", "reason", "count", "firstMs"]);
+        death.EnumerateObject().Select(field => field.Name)
+            .ShouldBe(["queue", "reason", "count", "firstMs", "exchange", "routingKey"]);
         (death.GetProperty("queue").GetString(), death.GetProperty("reason").GetString(), death.GetProperty("count").GetInt32())
             .ShouldBe(("jobs", "rejected", 1));
         JsonElement queue = (await service.Get(Jobs)).Json;

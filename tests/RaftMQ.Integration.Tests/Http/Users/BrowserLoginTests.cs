@@ -12,7 +12,7 @@ public sealed class BrowserLoginTests
         string token = await LogInAsync(node, "anna");
 
         node.Clock.AdvanceTo(TimeSpan.FromHours(11.9));
-        (await node.With(token).Get("/v1/whoami")).Body.ShouldBe("""{"user":"anna","role":"monitor"}""");
+        (await node.With(token).Get("/v1/whoami")).Body.ShouldBe("""{"user":"anna","role":"monitor","permissions":[]}""");
         (await node.With(token).Get("/v1/users")).Status.ShouldBe(403);
         node.Clock.AdvanceTo(TimeSpan.FromHours(12.1));
         (await StatusAsync(node, token)).ShouldBe(401);

@@ -40,7 +40,8 @@ public sealed class UserTests : IAsyncLifetime
             """{"user":"shop","role":"none","hasPassword":true,"""
             + """ "permissions":[{"vhost":"/","configure":"","write":"","read":"^a"}],"topicPermissions":[]}""".Trim());
         await Admin.Patch("/v1/users/shop", """{"role": "monitor"}""");
-        (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).ShouldRespond(200, """{"user":"shop","role":"monitor"}""");
+        (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).ShouldRespond(
+            200, """{"user":"shop","role":"monitor","permissions":[{"vhost":"/","configure":"","write":"","read":"^a"}]}""");
 
         await Admin.Patch("/v1/users/shop", """{"password": "password 2"}""");
         (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).Status.ShouldBe(401);

@@ -19,6 +19,8 @@ namespace RaftMQ.Integration.Tests.Server.Security;
 /// <summary>Tokens of an OpenID Connect provider on a port of this machine. The browser tests have a complete provider.</summary>
 public sealed class OpenIdLoginTests : IAsyncLifetime
 {
+    private const string AllOfShop = """[{"vhost":"/","configure":".*","write":".*","read":".*"}]""";
+
     private const string IssuerOfAccessTokens = "http://adfs.example/adfs/services/trust";
 
     private static readonly RSA[] Keys = [RSA.Create(2048), RSA.Create(2048)];
@@ -75,7 +77,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         await StartAsync();
         string token = Token();
 
-        (await WhoAmI(token)).ShouldRespond(200, """{"user":"ada","role":"monitor"}""");
+        (await WhoAmI(token)).ShouldRespond(200, """{"user":"ada","role":"monitor","permissions":[]}""");
         (await _node.TryAsync("192.0.2.1", "", token)).ShouldBe("ok");
         _node.Clock.AdvanceTo(TimeSpan.FromMinutes(11));
         (await WhoAmI(token)).Status.ShouldBe(401);
@@ -185,7 +187,8 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         (await WhoAmI(Token(groups: (string[])["other", "shop-team", "mq-admins"])))
             .ShouldRespond(200, """{"user":"admin","role":"admin","person":"ada"}""");
         (await WhoAmI(Token("admin", groups: "shop-team")))
-            .ShouldRespond(200, """{"user":"shop","role":"none","person":"admin"}""");
+            .ShouldRespond(
+            200, $$"""{"user":"shop","role":"none","person":"admin","permissions":{{AllOfShop}}}""");
         (await WhoAmI(Token(groups: "old"))).Detail.ShouldContain("there is no user \"gone\"");
         foreach (object? groups in (object?[])[null, "MQ-ADMINS", "mq-admins shop-team", new { mqAdmins = "mq-admins" }])
         {
@@ -348,7 +351,8 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     {
         await StartAsync(Groups, change: settings => settings with { UserClaim = "groups", GroupClaim = "sub" });
 
-        (await WhoAmI(Token("shop-team", groups: "ada"))).ShouldRespond(200, """{"user":"shop","role":"none","person":"ada"}""");
+        (await WhoAmI(Token("shop-team", groups: "ada"))).ShouldRespond(
+            200, $$"""{"user":"shop","role":"none","person":"ada","permissions":{{AllOfShop}}}""");
     }
 
     [Fact]

@@ -53,8 +53,18 @@ export const replaceMember = old =>
 
 /** @param {Api.OverviewNode} member @param {Api.OverviewNode[]} nodes */
 export function removeMember({ node, suffrage }, nodes) {
-    const voters = nodes.filter(other => other.suffrage === 'voter' && other.node !== node).length;
-    const spare = Math.floor((voters - 1) / 2);
+    const voters = nodes.filter(other => other.suffrage === 'voter' && other.node !== node);
+    const responding = voters.filter(({ role }) => role !== 'unreachable').length;
+    const spare = responding - (Math.floor(voters.length / 2) + 1);
+    const outlook = [
+        {
+            applies: spare < 0,
+            text: `Only ${responding} of them can be reached, which is no majority, so the node will refuse this.`,
+        },
+        { applies: spare === 0, text: 'The cluster stops working if any of them fails.' },
+    ].find(each => each.applies) ?? {
+        text: `The cluster keeps working if at most ${spare} of them ${spare === 1 ? 'fails' : 'fail'}.`,
+    };
     return defineAction({
         title: `Remove node ${node}`,
         verb: 'Remove',
@@ -62,10 +72,7 @@ export function removeMember({ node, suffrage }, nodes) {
             suffrage === 'learner'
                 ? `Node ${node} will stop copying the log, and will not become a voter.`
                 : `The cluster will lose this copy of its data, and node ${node} will refuse its clients. `
-                  + `Voters that remain: ${voters}. `
-                  + (spare > 0
-                      ? `The cluster keeps working if at most ${spare} of them ${spare === 1 ? 'fails' : 'fail'}.`
-                      : 'The cluster stops working if any of them fails.'),
+                  + `Voters that remain: ${voters.length}. ${outlook.text}`,
         name: `node ${node}`,
         request: () => api('DELETE /v1/cluster/members/{node}', { node }),
         command: () => raftmq('cluster remove', [node]),

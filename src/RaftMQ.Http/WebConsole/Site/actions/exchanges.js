@@ -1,6 +1,8 @@
+import { linesOf } from '../components/fields.js';
 import { inHost } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
+import { may } from '../lib/login.js';
 import { link, route } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
 import { withUndo } from './trash.js';
@@ -52,6 +54,7 @@ export const createExchange = () =>
     defineAction({
         title: 'Create an exchange',
         verb: 'Create',
+        isAllowed: may('configure'),
         fields: NEW_EXCHANGE,
         takesKey: true,
         request: ({ name = 'NAME', ...values }) => inHost('PUT /v1/exchanges/{exchange}', { exchange: name }, settingsOf(values)),
@@ -64,6 +67,8 @@ export const deleteExchange = exchange =>
     defineAction({
         title: `Delete ${exchange}`,
         verb: 'Delete',
+        isAllowed: may('configure'),
+        removesAll: true,
         previews: true,
         reads: inHost('GET /v1/exchanges/{exchange}', { exchange }),
         loss: (_, now) =>
@@ -88,6 +93,7 @@ export const bind = known =>
     defineAction({
         title: 'Add a binding',
         verb: 'Bind',
+        isAllowed: may('read') && may('write'),
         fields: [
             { id: 'exchange', label: 'Exchange', value: known.exchange, isRequired: true },
             { id: 'target', label: 'Queue', value: known.queue, isRequired: true },
@@ -121,6 +127,7 @@ export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers, m
     defineAction({
         title: 'Remove a binding',
         verb: 'Unbind',
+        isAllowed: may('read') && may('write'),
         previews: true,
         reads: inHost('GET /v1/exchanges/{exchange}', { exchange }),
         loss: (_, now) =>
@@ -144,6 +151,6 @@ export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers, m
  * @param {Partial<Api.BindingResponse>} binding
  */
 export function conditionOf({ routingKey, headers, match }) {
-    const pairs = Object.entries(headers ?? {}).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+    const pairs = linesOf(headers ?? {});
     return pairs.length > 0 ? `${match} of ${pairs.join(', ')}` : routingKey;
 }

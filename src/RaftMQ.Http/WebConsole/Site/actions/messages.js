@@ -1,13 +1,18 @@
+import { linesOf, valuesIn } from '../components/fields.js';
 import { Message } from '../components/message.js';
 import { api, inHost, send } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { clock, count } from '../lib/format.js';
+import { may } from '../lib/login.js';
 import { html } from '../lib/preact.js';
-import { required } from '../lib/required.js';
 import { refresh } from '../lib/resource.js';
 import { defineAction } from '../lib/submission.js';
 
 const HOLD_MS = 60_000;
+
+const DUPLICATE = 'The message is a duplicate of an earlier one, so it was not stored again.';
+const TOO_LATE =
+    'Nothing was done: your minute was over, so the message had already been taken back. Its trace says where it is.';
 
 const OUTCOMES = {
     release: ['Requeue: put it back, and count no failure', 'The message is ready again.'],
@@ -20,22 +25,17 @@ export const headersField = /** @type {const} */ ({
     id: 'headers',
     label: 'Headers',
     kind: 'lines',
-    hint: 'One name=value on each line.',
+    hint: 'One name=value on each line. Write 7 for a number and "7" for a string.',
 });
 
 /**
- * The lines of `headersField` as an object, and as values of `--header`. All are texts.
- * @param {string | undefined} lines @returns {{headers?: Record<string, string>, header: string[]}}
+ * The lines of `headersField` as an object, and as values of `--header`.
+ * @param {string | undefined} lines @returns {{headers?: Record<string, unknown>, header: string[]}}
  */
-export function readHeaders(lines) {
-    const pairs = (lines ?? '')
-        .split('\n')
-        .filter(line => line.trim())
-        .map(line => required(/^([^=]*)=?(.*)$/s.exec(line)).slice(1));
-    return {
-        headers: pairs.length > 0 ? Object.fromEntries(pairs) : undefined,
-        header: pairs.map(([name, value]) => `${name}=${JSON.stringify(value)}`),
-    };
+export function readHeaders(lines = '') {
+    const headers = valuesIn(lines);
+    const header = linesOf(headers);
+    return { headers: header.length > 0 ? headers : undefined, header };
 }
 
 const MESSAGE_FIELDS = /** @type {const} */ ([
@@ -44,8 +44,8 @@ const MESSAGE_FIELDS = /** @type {const} */ ([
     { id: 'group', label: 'Group', isAdvanced: true },
     { id: 'contentType', label: 'Content type', isAdvanced: true },
     { id: 'priority', label: 'Priority', kind: 'number', isAdvanced: true },
-    { id: 'delayMs', label: 'Delay (ms)', kind: 'number', isAdvanced: true },
-    { id: 'timeToLiveMs', label: 'Time to live (ms)', kind: 'number', isAdvanced: true },
+    { id: 'delayMs', label: 'Delay', kind: 'duration', placeholder: '30 s', isAdvanced: true },
+    { id: 'timeToLiveMs', label: 'Time to live', kind: 'duration', placeholder: '1 h', isAdvanced: true },
 ]);
 
 /**
@@ -62,12 +62,13 @@ export const publishToQueue = queue =>
     defineAction({
         title: `Publish to ${queue}`,
         verb: 'Publish',
+        isAllowed: may('write'),
         text: 'This is a real message. Consumers of the queue will get it.',
         fields: MESSAGE_FIELDS,
         takesKey: true,
         request: values => inHost('POST /v1/queues/{queue}/messages', { queue }, bodyOf(values)),
         command: values => raftmq('publish', [queue, values.body || 'BODY'], optionsOf(values)),
-        done: ({ messages }) => `Published ${messages[0].id}.`,
+        done: ({ messages: [{ id, duplicate }] }) => (duplicate ? DUPLICATE : `Published ${id}.`),
     });
 
 /** @param {string} exchange */
@@ -75,12 +76,22 @@ export const publishToExchange = exchange =>
     defineAction({
         title: `Publish to ${exchange}`,
         verb: 'Publish',
+        isAllowed: may('write'),
         text: 'This is a real message. Each queue with a matching binding will get it.',
         fields: [{ id: 'routingKey', label: 'Routing key', isWide: true }, ...MESSAGE_FIELDS],
         takesKey: true,
         request: values => inHost('POST /v1/exchanges/{exchange}/messages', { exchange }, bodyOf(values)),
         command: values => raftmq('publish', [values.body || 'BODY'], { exchange, ...optionsOf(values) }),
-        done: ({ messages }) => `Published to ${count(messages[0].queues, 'queue')}.`,
+        reads: inHost('GET /v1/exchanges/{exchange}', { exchange }),
+        done({ messages: [{ id, queues, duplicate }] }, { delayMs }, now) {
+            if (duplicate) {
+                return DUPLICATE;
+            }
+
+            return now?.delayed && delayMs
+                ? `Published ${id}. The exchange keeps the message, and routes it when the delay ends.`
+                : `Published to ${count(queues, 'queue')}.`;
+        },
     });
 
 /** @param {string} queue */
@@ -90,12 +101,17 @@ export function receiveOne(queue) {
     return defineAction({
         title: `Receive from ${queue}`,
         verb: 'Receive',
+        isAllowed: may('read'),
+        reads: api('GET /v1/queues/{queue}', source),
         text:
             'You receive the next ready message, as a consumer would. The message is unacked until you ack, requeue or '
             + 'reject it. If you take longer than a minute, the delivery counts as a failure.',
         takesKey: true,
         request: () => api('POST /v1/queues/{queue}/receive', source, { visibilityTimeoutMs: HOLD_MS }),
-        done: ({ messages: [message] }) => (message ? settle(source, message) : 'No message is ready.'),
+        done({ messages: [message] }, _, now) {
+            const reason = now?.paused ? 'The deliveries of this queue are paused.' : 'No message is ready.';
+            return message ? settle(source, message) : reason;
+        },
     });
 }
 
@@ -116,7 +132,7 @@ function settle(source, message) {
         text: html`<${Message} message=${message} />`,
         fields: [{ id: 'outcome', label: 'What to do with the message', options, isWide: true, hint }],
         request,
-        done: (_, { outcome = 'release' }) => OUTCOMES[outcome][1],
+        done: ({ results }, { outcome = 'release' }) => (results[0] === 'done' ? OUTCOMES[outcome][1] : TOO_LATE),
 
         // If this fails, the message returns when its minute is over.
         cancel: () => send({ ...request({ outcome: 'release' }), keepalive: true }).then(refresh, refresh),

@@ -1,6 +1,7 @@
-import { valuesIn } from '../components/fields.js';
+import { linesOf, valuesIn } from '../components/fields.js';
 import { api, open } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
+import { hasRole, maySetPolicies } from '../lib/login.js';
 import { route } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
 
@@ -16,6 +17,9 @@ const TARGETS = Object.fromEntries(
     ['all', 'queues', 'classic_queues', 'quorum_queues', 'streams', 'exchanges'].map(id => [id, id.replace('_', ' ')]),
 );
 
+/** @param {Management.PolicyKind} kind */
+const maySet = kind => (kind === 'policies' ? maySetPolicies() : hasRole('operator'));
+
 /**
  * Without `current`, it adds a policy.
  * @param {Management.PolicyKind} kind @param {Partial<Management.Policy>} current
@@ -24,6 +28,7 @@ export const setPolicy = (kind, current = { 'apply-to': 'queues' }) =>
     defineAction({
         title: current.name ? `Change ${current.name}` : 'Add a policy',
         verb: 'Save',
+        isAllowed: maySet(kind),
         previews: true,
         loss: LOSS,
         fields: [
@@ -63,6 +68,7 @@ export const deletePolicy = (kind, name) =>
     defineAction({
         title: `Delete ${name}`,
         verb: 'Delete',
+        isAllowed: maySet(kind),
         previews: true,
         loss:
             'The queues of this policy go back to their declared settings, or get the next policy that matches. '
@@ -72,6 +78,3 @@ export const deletePolicy = (kind, name) =>
         send: request => open(request),
         done: () => `Deleted ${name}.`,
     });
-
-/** @param {Record<string, unknown>} values */
-export const linesOf = values => Object.entries(values).map(([key, value]) => `${key}=${JSON.stringify(value)}`);

@@ -2,6 +2,7 @@
 // table of settings.
 import { bytes, duration, number } from '../lib/format.js';
 import { required } from '../lib/required.js';
+import { hasUnit, kindOf, withUnit } from '../lib/units.js';
 import { SCHEMA } from './setting-schema.js';
 
 /** @typedef {Partial<Pick<Api.QueueResponse, 'type' | 'settings'>>} Queue */
@@ -70,10 +71,9 @@ function inputOf(id, { type, enum: words }) {
         return { kind: 'flag', format: value => (value ? 'yes' : 'no') };
     }
 
-    const unit = id.endsWith('Ms') ? 'ms' : undefined;
-    const amount = id.endsWith('Bytes') ? bytes : number;
-    const format = (/** @type {number} */ value) => (value === 0 && ZERO[id]) || (unit ? duration : amount)(value);
-    return { kind: 'number', unit, format, unset: UNSET[id] };
+    const kind = kindOf(id);
+    const format = (/** @type {number} */ value) => (value === 0 && ZERO[id]) || { duration, size: bytes, number }[kind](value);
+    return { kind, format, unset: UNSET[id] };
 }
 
 /** @param {SettingName} id @returns {Setting} */
@@ -146,7 +146,8 @@ function textsOf(setting, settings) {
     const empty = emptyValue(setting, settings);
     const value = settings?.[id] ?? (kind === 'flag' || options ? usual : undefined);
     const zero = empty === 0 && ZERO[id];
-    return { value: zero && value === 0 ? undefined : value, placeholder: zero || String(empty ?? unset) };
+    const emptyText = hasUnit(kind) && typeof empty === 'number' ? withUnit(kind, empty) : String(empty ?? unset);
+    return { value: zero && value === 0 ? undefined : value, placeholder: zero || emptyText };
 }
 
 /**
@@ -156,7 +157,6 @@ function textsOf(setting, settings) {
 export const settingFields = ({ type, settings }) =>
     settingsOf(type || 'classic').map((setting, index) => ({
         ...setting,
-        label: setting.unit ? `${setting.label} (${setting.unit})` : setting.label,
         ...textsOf(setting, settings),
         isAdvanced: index >= 4,
     }));

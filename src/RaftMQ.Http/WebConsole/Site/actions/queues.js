@@ -1,6 +1,7 @@
-import { inHost } from '../lib/api.js';
+import { attempt, inHost, send } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
+import { hasRole, may } from '../lib/login.js';
 import { link } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
 import { changedSettings, lossOfChange, settingFields, typeField } from './queue-settings.js';
@@ -22,6 +23,7 @@ export const createQueue = () =>
     defineAction({
         title: 'Create a queue',
         verb: 'Create',
+        isAllowed: may('configure'),
         fields: (/** @type {ValuesOf<[typeof typeField]>} */ { type }) => [
             { id: 'name', label: 'Name', isRequired: true, isWide: true },
             typeField,
@@ -41,17 +43,18 @@ export const changeQueue = ({ queue, ...current }) =>
     defineAction({
         title: `Change ${queue}`,
         verb: 'Save',
+        isAllowed: may('configure'),
         previews: true,
         text:
             'Applications can keep declaring the queue with their old arguments: your changes override them. '
             + 'To remove a limit, leave its field empty.',
         reads: inHost('GET /v1/queues/{queue}', { queue }),
-        loss: (values, now) => lossOfChange(now ?? current, changedSettings(values, current)),
+        loss: (values, now) => lossOfChange(now ?? current, changedSettings(values, now ?? current)),
         name: queue,
-        fields: settingFields(current),
+        fields: (/** @type {Inputs} */ _, /** @type {Api.QueueResponse | undefined} */ now) => settingFields(now ?? current),
         takesKey: true,
-        request: values => inHost('PATCH /v1/queues/{queue}', { queue }, changedSettings(values, current)),
-        command: values => queueCommand('set', queue, changedSettings(values, current)),
+        request: (values, now) => inHost('PATCH /v1/queues/{queue}', { queue }, changedSettings(values, now ?? current)),
+        command: (values, now) => queueCommand('set', queue, changedSettings(values, now ?? current)),
         done: ({ capped }) =>
             capped
                 ? `Saved, but an operator policy enforces a lower value for ${Object.keys(capped).join(', ')}.`
@@ -63,6 +66,7 @@ export const removeOverride = (queue, { id, label }) =>
     defineAction({
         title: `Remove the override of "${label}"`,
         verb: 'Remove',
+        isAllowed: may('configure'),
         previews: true,
         loss:
             "The setting goes back to the value from the queue's declaration or policy. If that value is a lower limit, "
@@ -78,6 +82,8 @@ export const purgeQueue = queue =>
     defineAction({
         title: `Purge ${queue}`,
         verb: 'Purge',
+        isAllowed: may('read'),
+        removesAll: true,
         previews: true,
         reads: inHost('GET /v1/queues/{queue}', { queue }),
         loss: (_, now) =>
@@ -94,11 +100,13 @@ export const purgeQueue = queue =>
         done: removal => withUndo(`Purged ${count(removal.messages, 'message')}.`, [removal]),
     });
 
-/** @param {string} queue */
-export const deleteQueue = queue =>
+/** @param {string} queue @param {string} [clientId] The client, if the queue is an MQTT session. It bypasses the trash anyway. */
+export const deleteQueue = (queue, clientId) =>
     defineAction({
-        title: `Delete ${queue}`,
+        title: clientId ? `Delete the session of ${clientId}` : `Delete ${queue}`,
         verb: 'Delete',
+        isAllowed: may('configure'),
+        removesAll: true,
         previews: true,
         reads: inHost('GET /v1/queues/{queue}', { queue }),
         loss: (_, now) =>
@@ -110,8 +118,8 @@ export const deleteQueue = queue =>
                   : `The queue, its bindings and its ${count(messagesOf(now), 'message')} will be removed.`
                     + (now.consumers > 0 ? ` Its ${count(now.consumers, 'consumer')} will be cancelled.` : '')
                     + ` ${TRASH_RULE}`,
-        fields: [PERMANENT],
-        name: queue,
+        fields: clientId ? [] : [PERMANENT],
+        name: clientId ?? queue,
         takesKey: true,
 
         // A user who has read "0 messages" must not lose one that has come since.
@@ -119,29 +127,40 @@ export const deleteQueue = queue =>
         command: ({ permanent }) => queueCommand('delete', queue, { permanent: permanent || undefined }),
         done(removal) {
             location.assign(link('queues'));
-            return withUndo(`Deleted ${queue}.`, [removal]);
+            return withUndo(`Deleted ${clientId ?? queue}, with ${count(removal.messages, 'message')}.`, [removal]);
         },
     });
 
 /** @param {Api.QueueResponse} queue @param {boolean} [toSource] */
-export const redrive = ({ queue, parked }, toSource) =>
-    defineAction({
+export function redrive({ queue, parked, ready }, toSource) {
+    const reads = inHost('GET /v1/queues/{queue}', { queue });
+    return defineAction({
         title: toSource ? 'Send dead letters back' : `Redrive ${count(parked, 'parked message')}`,
         verb: toSource ? 'Send back' : 'Redrive',
+        isAllowed: may('read') && (!toSource || may('write')),
         text: toSource
-            ? `Each ready dead letter in ${queue} goes back to the end of its source queue. Other messages stay.`
+            ? `Each dead letter among all ${count(ready, 'ready message')} of ${queue} goes back to the end of its source queue, `
+              + 'also those that the list does not show. Other messages stay.'
             : 'The messages become ready again, with 0 failures. Fix the cause first, or they will fail again.',
         takesKey: true,
         request: () => inHost('POST /v1/queues/{queue}/redrive', { queue, toSource }),
         command: () => queueCommand('redrive', queue, { toSource }),
-        done: ({ messages }) => `${count(messages, 'message')} ${toSource ? 'sent back' : 'ready again'}.`,
+        async send(request) {
+            const { messages } = /** @type {Api.MessageCountResponse} */ (await send(request));
+            return { messages, left: toSource ? (await attempt(reads)).data?.ready : 0 };
+        },
+        done: ({ messages, left }) =>
+            `${count(messages, 'message')} ${toSource ? 'sent back' : 'ready again'}.`
+            + (left ? ` ${count(left, 'message')} stayed: no dead letter, or its source queue is missing or full.` : ''),
     });
+}
 
 /** @type {(verb: 'Pause' | 'Resume', text: string) => (queue: string) => AnyAction} */
 const changeDeliveries = (verb, text) => queue =>
     defineAction({
         title: `${verb} the deliveries of ${queue}`,
         verb,
+        isAllowed: may('configure'),
         text,
         takesKey: true,
         request: () => inHost(verb === 'Pause' ? 'POST /v1/queues/{queue}/pause' : 'POST /v1/queues/{queue}/resume', { queue }),
@@ -161,6 +180,7 @@ export const mute = (kind, name, state, isMuted) =>
     defineAction({
         title: `${isMuted ? 'Mute' : 'Unmute'} "${state}" for ${name}`,
         verb: isMuted ? 'Mute' : 'Unmute',
+        isAllowed: may('configure') || hasRole('operator'),
         text: isMuted
             ? `The overview, raftmq top and the alerts will no longer report this state of this ${kind}, for any user. `
               + 'Dropped messages are still counted.'

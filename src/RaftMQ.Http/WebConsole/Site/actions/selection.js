@@ -18,11 +18,12 @@ const forSeveral =
     (single, { past, text, loss }) =>
     (name, messages) => {
         const actions = messages.map(message => single(name, message));
-        const { verb, request } = actions[0];
+        const { verb, request, isAllowed } = actions[0];
         const fields = actions.map(action => /** @type {Field[]} */ (action.fields ?? []));
         return {
             title: `${verb}: ${count(messages.length, 'selected message')}`,
             verb,
+            isAllowed,
             text,
             loss,
 

@@ -2,6 +2,7 @@
 import { inHost, save } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { bytes } from '../lib/format.js';
+import { may } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { defineAction } from '../lib/submission.js';
 import { TRASH_RULE, withUndo } from './trash.js';
@@ -32,6 +33,7 @@ export const deleteMessage = (queue, { id, handle, body }) =>
         verb: 'Delete',
         text: startOf(body),
         previews: true,
+        removesAll: true,
         loss: `The message will be removed. It does not become a dead letter. ${TRASH_RULE}`,
         takesKey: true,
         request: () => inHost('DELETE /v1/queues/{queue}/messages/{handle}', { queue, handle }),
@@ -51,6 +53,7 @@ export const downloadDelayedMessage = (exchange, message) =>
 export const deleteDelayedMessage = (exchange, message) =>
     defineAction({
         ...deleteMessage(exchange, message),
+        isAllowed: may('configure'),
         loss: 'The message will be removed. No queue gets it from this exchange.',
         request: () => inHost('DELETE /v1/exchanges/{exchange}/messages/{handle}', { exchange, handle: message.handle }),
         command: () => raftmq('message delete', [exchange, message.handle], { exchange: true, ...hostOption() }),
@@ -61,6 +64,7 @@ export const sendDelayedMessage = (exchange, { id, handle, body }) =>
     defineAction({
         title: `Send message ${id} now`,
         verb: 'Send now',
+        isAllowed: may('configure') && may('write'),
         text: html`${startOf(body)}<p>The delay ends now, and the exchange routes the message with its current bindings.</p>`,
         takesKey: true,
         request: () => inHost('POST /v1/exchanges/{exchange}/messages/{handle}/send', { exchange, handle }),
@@ -73,6 +77,7 @@ export const moveMessage = (queue, { id, handle, body, deaths }) =>
     defineAction({
         title: `Move message ${id}`,
         verb: 'Move',
+        isAllowed: may('write'),
         text: html`
         ${startOf(body)}
         <p>The message goes to the end of the target queue.

@@ -2,6 +2,7 @@
 import { api, attempt, inHost } from '../lib/api.js';
 import { curl, hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
+import { may } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { defineAction } from '../lib/submission.js';
 
@@ -36,6 +37,29 @@ export function withUndo(notice, removals) {
     return { notice: notice + warning, undo: ids.length > 0 ? () => restoreAll(ids) : undefined };
 }
 
+/** A change of a setting drops its messages in steps, within about this time. */
+const DROPPING_MS = 300;
+
+/**
+ * The response to a change of a setting does not say what it has dropped, but the trash does. Call this before the change, and
+ * the returned function after it.
+ * @returns {Promise<() => Promise<Maybe<Notice>>>}
+ */
+export async function watchDrops() {
+    const request = inHost('GET /v1/trash', { limit: 1_000 });
+    const { data: before } = await attempt(request);
+    return async () => {
+        await new Promise(done => setTimeout(done, DROPPING_MS));
+        const { data: after } = before ? await attempt(request) : {};
+        const added = (after?.entries ?? []).filter(
+            ({ id, cause }) => ['settings-changed', 'policy-changed'].includes(cause) && id > (before?.entries[0]?.id ?? 0),
+        );
+        const dropped = added.reduce((sum, { messages, lost }) => sum + messages + (lost ?? 0), 0);
+        const removals = added.map(({ id, kept }) => (kept ? { trash: id } : { trashFull: true }));
+        return dropped > 0 ? withUndo(`This has dropped ${count(dropped, 'message')}.`, removals) : null;
+    };
+}
+
 /** @param {Api.RestoreResponse} result */
 const textOf = ({ queue, messages, created, bindings }) =>
     `Restored ${count(messages, 'message')} to ${queue}.`
@@ -51,6 +75,7 @@ export const restore = id =>
     defineAction({
         title: `Restore entry ${id} of the trash`,
         verb: 'Restore',
+        isAllowed: may('read') || may('configure'),
         text: RESTORE_TEXT,
         fields: [{ id: 'to', label: 'Another queue (leave it empty for the original queue)', isWide: true }, RENEW],
         request: values => inHost('POST /v1/trash/{entry}/restore', { entry: `${id}`, ...values }),
@@ -111,10 +136,11 @@ export const erase = ({ id, text, messages }) =>
     defineAction({
         title: `Erase entry ${id} of the trash`,
         verb: 'Erase',
+        isAllowed: may('read') || may('configure'),
         loss: `${count(messages, 'message')} from the ${text} will be lost.`,
         request: () => inHost('DELETE /v1/trash/{entry}', { entry: `${id}` }),
         command: () => raftmq('trash delete', [`${id}`], hostOption()),
-        done: () => `Erased entry ${id}.`,
+        done: erased => `Erased entry ${id}, with ${count(erased.messages, 'message')}.`,
     });
 
 export const emptyTrash = () =>

@@ -4,9 +4,14 @@ import { login } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { route } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
+import { withUnit } from '../lib/units.js';
 
-const DAY_MS = 86_400_000;
-const TOKEN_DAYS = 90;
+const TOKEN_MS = 90 * 86_400_000;
+
+const ENDS_GUEST =
+    'Clients without credentials, also this page, may be refused from now on. The setting security.guest of each node decides.';
+
+const isGuest = () => login.value.user?.name === 'guest';
 
 const ROLES = {
     none: 'none: only what its permissions allow',
@@ -31,25 +36,35 @@ export const addUser = () =>
             passwordField('Password', 'At least 8 characters. Without a password, the user needs a token or a certificate.'),
             roleField(),
         ],
+        loss: ({ name, role, password }) => (name === 'guest' || (role === 'admin' && password && isGuest()) ? ENDS_GUEST : ''),
         request: ({ name = 'NAME', ...body }) => api('PUT /v1/users/{user}', { user: name }, body),
         command: ({ name = 'NAME', role, password }) =>
             raftmq('user add', [name], { role, [password ? 'passwordStdin' : 'noPassword']: true }),
         done: ({ user, role }) => `Added ${user}.${role === 'admin' ? '' : ' Press Permit to give the user access to queues.'}`,
     });
 
-/** @param {Api.UserResponse} user */
-export const changeUser = ({ user: name, role: current }) =>
-    defineAction({
+/** @param {Api.UserResponse} shown */
+export function changeUser(shown) {
+    const { user: name } = shown;
+
+    /** @param {Role} [role] @param {Api.UserResponse} [now] */
+    const ifChanged = (role, now = shown) => (role === now.role ? undefined : role);
+    return defineAction({
         title: `Change ${name}`,
         verb: 'Save',
-        fields: [
-            roleField(current),
-            passwordField('New password', 'Leave it empty to keep the password. A new password logs the user out.'),
-        ],
-        request: body => api('PATCH /v1/users/{user}', { user: name }, body),
-        command: ({ role, password }) => raftmq('user set', [name], { role, passwordStdin: password && true }),
-        done: () => `Changed ${name}.`,
+        reads: api('GET /v1/users/{user}', { user: name }),
+        fields: (_, /** @type {Api.UserResponse} */ now = shown) =>
+            /** @type {const} */ ([
+                roleField(now.role),
+                passwordField('New password', 'Leave it empty to keep the password. A new password logs the user out.'),
+            ]),
+        request: ({ role, password }, now) =>
+            api('PATCH /v1/users/{user}', { user: name }, { role: ifChanged(role, now), password }),
+        command: ({ role, password }, now) =>
+            raftmq('user set', [name], { role: ifChanged(role, now), passwordStdin: password && true }),
+        done: ({ user, role }) => `Changed ${user}, who has the role ${role}.`,
     });
+}
 
 /** @param {string} name */
 export const removeUser = name =>
@@ -67,12 +82,12 @@ export const removeUser = name =>
     });
 
 /**
- * Without `current`, it adds a permission.
+ * Without `current`, the user chooses the virtual host. The inputs show the present patterns in that virtual host.
  * @param {string} name @param {Api.PermissionResponse} [current]
  */
 export function setPermission(name, current) {
-    /** @type {<Id extends keyof Api.PermissionResponse>(id: Id, label: string, hint: string) => Field & {id: Id}} */
-    const pattern = (id, label, hint) => ({ id, label, hint, value: current?.[id], placeholder: 'nothing', isWide: true });
+    /** @type {<Id extends keyof Api.PermissionResponse>(id: Id, label: string, hint: string, value?: string) => Field & {id: Id}} */
+    const pattern = (id, label, hint, value) => ({ id, label, hint, value, placeholder: 'nothing', isWide: true });
     const hostField = /** @type {const} */ ({
         id: 'vhost',
         label: 'Virtual host',
@@ -87,12 +102,17 @@ export function setPermission(name, current) {
         text:
             'Each field is a regular expression for the names of queues and exchanges. ".*" matches all names, '
             + 'and "^mail" matches names that begin with mail. An empty field allows nothing.',
-        fields: [
-            ...(current ? [] : [hostField]),
-            pattern('configure', 'Configure', 'Create, change and delete.'),
-            pattern('write', 'Write', 'Publish.'),
-            pattern('read', 'Read', 'Receive, look at messages, purge and redrive.'),
-        ],
+        reads: api('GET /v1/users/{user}', { user: name }),
+        fields(edits, /** @type {Api.UserResponse | undefined} */ now) {
+            const vhost = current?.vhost ?? edits.vhost ?? hostField.value;
+            const present = now ? now.permissions.find(each => each.vhost === (vhost || usual)) : current;
+            return [
+                ...(current ? [] : [hostField]),
+                pattern('configure', 'Configure', 'Create, change and delete.', present?.configure),
+                pattern('write', 'Write', 'Publish.', present?.write),
+                pattern('read', 'Read', 'Receive, look at messages, purge and redrive.', present?.read),
+            ];
+        },
         request: ({ vhost = usual, ...body }) => api('PUT /v1/users/{user}/permissions/{vhost}', { user: name, vhost }, body),
         command: ({ vhost = usual, configure = null, write = null, read = null }) =>
             raftmq('user set', [name], { vhost, configure, write, read }),
@@ -120,11 +140,11 @@ export const createToken = user =>
         text: 'A program logs in with the token as its password. It gets the role and the permissions of the user.',
         fields: [
             { id: 'description', label: 'Description' },
-            { id: 'days', label: 'Days until it expires', kind: 'number', value: TOKEN_DAYS, isRequired: true },
+            { id: 'expiresInMs', label: 'Valid for', kind: 'duration', value: TOKEN_MS, isRequired: true },
         ],
-        request: ({ description, days = TOKEN_DAYS }) =>
-            api('POST /v1/tokens', {}, { user, description, expiresInMs: days * DAY_MS }),
-        command: ({ description, days = TOKEN_DAYS }) => raftmq('token create', [user], { description, expires: `${days}d` }),
+        request: values => api('POST /v1/tokens', {}, { user, ...values }),
+        command: ({ description, expiresInMs = TOKEN_MS }) =>
+            raftmq('token create', [user], { description, expires: withUnit('duration', expiresInMs).replace(/ (m)in| /, '$1') }),
         done: ({ token }) => ({
             title: `The token of ${user}`,
             text: html`<p>Copy the token now. It cannot be shown again.</p><p class="note secret"><code>${token}</code></p>`,

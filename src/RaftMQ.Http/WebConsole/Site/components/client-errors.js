@@ -113,7 +113,7 @@ function detailsOf({
 }) {
     const [subject, action] = kind.split('-');
     return [
-        `${count(times, subject)} ${action}${routine ? ' (routine)' : ''}`,
+        `${count(times, subject === 'publish' ? 'message' : subject)} ${action}${routine ? ' (routine)' : ''}`,
         times > 1 ? `${clock(firstMs)} to ${clock(lastMs)}` : clock(lastMs),
         user && `user ${user}${vhost ? ` in ${vhost}` : ''}`,
         `${clientName || `${protocol.toUpperCase().replace('10', ' 1.0')} client`} at ${address}, node ${node}`,

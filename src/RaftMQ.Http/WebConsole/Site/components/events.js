@@ -3,8 +3,12 @@ import { clock, duration, moment, number, time } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
 import { intervalOf, runsOf } from '../lib/repeats.js';
 import { Card, Empty, ExchangeLink, Loaded, QueueLink } from './parts.js';
+import { Table } from './table.js';
 
 const SHOWN_AT_FIRST = 6;
+
+/** The steps of more queues would interleave, so each queue gets one row. */
+const MAX_QUEUES_IN_TIMELINE = 4;
 
 /** @type {Partial<Record<Api.EventResponse['kind'], string>>} */
 const TONES = {
@@ -69,10 +73,47 @@ function Step({ event, startMs, isRepeated }) {
 const Timeline = ({ events }) => html`<ol class="timeline">${events.map(event => html`<${Step} event=${event} />`)}</ol>`;
 
 /**
- * The events of one message, with repeated steps folded. `isCut` says that the node has left out events.
+ * The events of one message. `isCut` says that the node has left out events.
  * @param {{events: Api.EventResponse[], isCut: boolean}} props
  */
-export const TraceTimeline = ({ events, isCut }) => html`
+export function TraceTimeline({ events, isCut }) {
+    const inQueues = events.filter(event => event.queue != null);
+    const byQueue = [...Map.groupBy(inQueues, event => String(event.queue))];
+    if (byQueue.length <= MAX_QUEUES_IN_TIMELINE) {
+        return html`<${FoldedTimeline} events=${events} isCut=${isCut} />`;
+    }
+
+    /** @type {Column<(typeof byQueue)[number]>[]} */
+    const columns = [
+        { title: 'Queue', cell: ([queue]) => html`<${QueueLink} name=${queue} />` },
+        { title: 'Outcome', cell: ([, steps]) => html`<${Outcome} steps=${steps} isCut=${isCut} />` },
+        { title: 'After', isNumber: true, cell: ([, steps]) => duration(steps[steps.length - 1].timeMs - events[0].timeMs) },
+    ];
+    const isFault = (/** @type {Api.EventResponse} */ event) => ['warning', 'critical'].includes(toneOf(event));
+    const faultsFirst = byQueue.toSorted(([, a], [, b]) => Number(b.some(isFault)) - Number(a.some(isFault)));
+    return html`
+        <${FoldedTimeline} events=${events.filter(event => event.queue == null)} isCut=${isCut} />
+        <${Table} rows=${faultsFirst} rowKey=${([queue]) => queue} columns=${columns} />`;
+}
+
+/**
+ * The last step in one queue, which opens all steps.
+ * @param {{steps: Api.EventResponse[], isCut: boolean}} props
+ */
+function Outcome({ steps, isCut }) {
+    const last = steps[steps.length - 1];
+    return html`
+        <details>
+            <summary><span class="badge ${toneOf(last)}">${last.isLoss ? lossOf(last) : last.kind}</span> ${last.text}</summary>
+            <${FoldedTimeline} events=${steps} isCut=${isCut} />
+        </details>`;
+}
+
+/**
+ * A timeline with repeated steps folded.
+ * @param {{events: Api.EventResponse[], isCut: boolean}} props
+ */
+const FoldedTimeline = ({ events, isCut }) => html`
     <ol class="timeline">
         ${runsOf(events).map(run =>
             run.times === 1

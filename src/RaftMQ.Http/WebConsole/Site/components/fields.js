@@ -1,37 +1,50 @@
 // Inputs of a form. `Field` in ../../console.d.ts describes them.
+import { parseExactly } from '../lib/json.js';
 import { html, useId } from '../lib/preact.js';
 import { required } from '../lib/required.js';
+import { amountIn, hasUnit, unitRule, withUnit } from '../lib/units.js';
 
 /**
  * The texts that the inputs have at first.
  * @param {readonly Field[]} fields @returns {Inputs}
  */
-export const initialInputs = fields =>
-    Object.fromEntries(
-        fields.map(({ id, kind, value, options }) => [
-            id,
-            kind === 'flag' ? Boolean(value) : String(value ?? (options ? Object.keys(options)[0] : '')),
-        ]),
-    );
+export const initialInputs = fields => Object.fromEntries(fields.map(field => [field.id, inputOf(field)]));
+
+/** @param {Field} field */
+function inputOf({ kind, value, options }) {
+    if (kind === 'flag') {
+        return Boolean(value);
+    }
+
+    return hasUnit(kind) && typeof value === 'number'
+        ? withUnit(kind, value)
+        : String(value ?? Object.keys(options ?? {})[0] ?? '');
+}
+
+/** @param {Field['kind']} kind @param {Inputs[string]} input */
+function readInput(kind, input) {
+    if (input === '') {
+        return undefined;
+    }
+
+    if (hasUnit(kind)) {
+        return amountIn(kind, String(input));
+    }
+
+    return kind === 'number' ? Number(input) : input;
+}
 
 /**
- * The values for a request. An empty input is undefined, so that JSON leaves it out.
+ * The values for a request. An empty input is undefined, so that JSON leaves it out. An amount without a unit is NaN.
  * @template {readonly Field[]} Fields
  * @param {Fields} fields
  * @param {Inputs} inputs
  */
 export const valuesOf = (fields, inputs) =>
-    /** @type {ValuesOf<Fields>} */ (
-        Object.fromEntries(
-            fields.map(({ id, kind }) => [
-                id,
-                inputs[id] === '' ? undefined : kind === 'number' ? Number(inputs[id]) : inputs[id],
-            ]),
-        )
-    );
+    /** @type {ValuesOf<Fields>} */ (Object.fromEntries(fields.map(({ id, kind }) => [id, readInput(kind, inputs[id])])));
 
 /**
- * Lines of `name=value` as an object.
+ * Lines of `name=value` as an object. All dialogs read headers and the keys of a policy with this function.
  * @param {string} lines @returns {Record<string, unknown>}
  */
 export const valuesIn = lines =>
@@ -51,20 +64,26 @@ function pairOf(line) {
         .slice(1)
         .map(part => part.trim());
     try {
-        return [key, JSON.parse(value)];
+        return [key, parseExactly(value)];
     } catch {
         return [key, value];
     }
 }
 
-/** @param {{fields: readonly Field[], inputs: Inputs, onChange: (inputs: Inputs) => void}} props */
+/**
+ * The reverse of `valuesIn`.
+ * @param {Record<string, unknown>} values
+ */
+export const linesOf = values => Object.entries(values).map(([key, value]) => `${key}=${JSON.stringify(value)}`);
+
+/** @param {{fields: readonly Field[], inputs: Inputs, onChange: (inputs: Inputs, edit: Inputs) => void}} props */
 export function Fields({ fields, inputs, onChange }) {
     const show = (/** @type {Field[]} */ some) => html`
         <div class="fields">
             ${some.map(
                 field => html`
                 <${Field} key=${field.id} ...${field} value=${inputs[field.id]}
-                    onChange=${value => onChange({ ...inputs, [field.id]: value })} />`,
+                    onChange=${value => onChange({ ...inputs, [field.id]: value }, { [field.id]: value })} />`,
             )}
         </div>`;
     const [usual, advanced] = [false, true].map(wanted => fields.filter(field => Boolean(field.isAdvanced) === wanted));
@@ -76,7 +95,8 @@ export function Fields({ fields, inputs, onChange }) {
 /** @param {Field & {onChange: (value: Inputs[string]) => void}} props */
 function Field({ label, kind = 'text', hint, value, options, placeholder, min = 0, isRequired, isWide, hasFocus, onChange }) {
     const id = useId();
-    const common = { id, required: isRequired, autofocus: hasFocus, 'aria-describedby': hint && `${id}-hint` };
+    const rule = hasUnit(kind) && Number.isNaN(readInput(kind, String(value))) && unitRule(kind);
+    const common = { id, required: isRequired, autofocus: hasFocus, 'aria-describedby': (rule || hint) && `${id}-hint` };
     const text = { ...common, value, placeholder, autocapitalize: 'off', spellcheck: false };
     const onInput = (/** @type {FieldEvent} */ event) => onChange(kind === 'flag' ? event.target.checked : event.target.value);
     function input() {
@@ -95,7 +115,8 @@ function Field({ label, kind = 'text', hint, value, options, placeholder, min = 
             case 'lines':
                 return html`<textarea ...${text} rows="3" onInput=${onInput}></textarea>`;
             default:
-                return html`<input ...${text} type=${kind} min=${kind === 'number' ? min : null} onInput=${onInput}
+                return html`<input ...${text} type=${hasUnit(kind) ? 'text' : kind} aria-invalid=${Boolean(rule)}
+                    min=${kind === 'number' ? min : null} onInput=${onInput}
                     autocomplete=${kind === 'password' ? 'new-password' : 'off'} />`;
         }
     }
@@ -104,6 +125,6 @@ function Field({ label, kind = 'text', hint, value, options, placeholder, min = 
         <div class="field ${kind === 'flag' ? 'flag' : ''} ${isWide || kind === 'lines' ? 'wide' : ''}">
             <label for=${id}>${label}</label>
             ${input()}
-            ${hint && html`<p class="hint" id="${id}-hint">${hint}</p>`}
+            ${(rule || hint) && html`<p class=${rule ? 'remark' : 'hint'} id="${id}-hint">${rule || hint}</p>`}
         </div>`;
 }

@@ -13,7 +13,8 @@ import { inHost } from '../lib/api.js';
 import { bytes, duration, number, time } from '../lib/format.js';
 import { html, useLayoutEffect, useRef, useState } from '../lib/preact.js';
 import { required } from '../lib/required.js';
-import { useResource } from '../lib/resource.js';
+import { actions, useResource } from '../lib/resource.js';
+import { useStore } from '../lib/store.js';
 import { ActionButton } from './action.js';
 import { Message, sizeOf } from './message.js';
 import { Badge, Count, Empty, Loaded, TraceLink } from './parts.js';
@@ -111,24 +112,30 @@ const PLACES = {
 
 /**
  * Reads a list of messages, and remembers which are opened or selected. While any is, the list is not read again, so that
- * nothing moves under the pointer.
+ * nothing moves under the pointer. The selection goes along to other pages, until an action runs or `scope` changes.
  * @template {{messages: {handle?: string}[]}} Data
- * @param {ApiRequest<Data>} request @param {{refreshMs?: number, isStill?: boolean}} options
+ * @param {ApiRequest<Data>} request @param {{refreshMs?: number, isStill?: boolean, scope?: string}} options
  */
-export function useMessageList(request, { refreshMs, isStill } = {}) {
+export function useMessageList(request, { refreshMs, isStill, scope } = {}) {
     const [marks, setMarks] = useState(/** @type {Record<'opened' | 'selected', string[]>} */ ({ opened: [], selected: [] }));
     const isMarked = marks.opened.length + marks.selected.length > 0;
     const resource = useResource(request, { refreshMs, isStill: isStill || isMarked });
+    const carried = useRef(/** @type {ListedMessage[]} */ ([]));
+    const { count: actionCount } = useStore(actions);
+    useLayoutEffect(() => {
+        carried.current = [];
+    }, [actionCount, scope]);
     useLayoutEffect(() => {
         const listed = new Set(resource.isPrevious ? [] : resource.data?.messages.map(({ handle }) => handle));
         const isListed = (/** @type {string} */ handle) => listed.has(handle);
-        setMarks(old => ({ opened: old.opened.filter(isListed), selected: old.selected.filter(isListed) }));
+        const isKept = (/** @type {string} */ handle) => isListed(handle) || carried.current.some(each => each.handle === handle);
+        setMarks(old => ({ opened: old.opened.filter(isListed), selected: old.selected.filter(isKept) }));
     }, [resource.data, resource.isPrevious]);
 
     /** @param {keyof typeof marks} mark @param {string[]} handles @param {boolean} isSet */
     const mark = (mark, handles, isSet) =>
         setMarks(old => ({ ...old, [mark]: [...old[mark].filter(each => !handles.includes(each)), ...(isSet ? handles : [])] }));
-    return { resource, ...marks, isPaused: isMarked && !isStill, mark };
+    return { resource, ...marks, carried, isPaused: isMarked && !isStill, mark };
 }
 
 /**
@@ -148,6 +155,7 @@ export const withHandles = messages => messages.map(message => ({ ...message, ha
 export function MessageList({ place, name, list, messages, pages, status, note, empty }) {
     const top = useRef(/** @type {HTMLElement | null} */ (null));
     function turn(/** @type {() => void} */ toPage) {
+        list.carried.current = selected;
         toPage();
         const element = required(top.current);
         element.querySelector('.lines')?.scrollTo(0, 0);
@@ -156,7 +164,8 @@ export function MessageList({ place, name, list, messages, pages, status, note, 
         }
     }
 
-    const selected = messages.filter(({ handle }) => list.selected.includes(handle));
+    const known = new Map([...list.carried.current, ...messages].map(message => [message.handle, message]));
+    const selected = [...known.values()].filter(({ handle }) => list.selected.includes(handle));
     const stateText = [status, list.isPaused && 'updates paused'].filter(Boolean).join(' · ');
     return html`
         <div class="message-list" ref=${top}>

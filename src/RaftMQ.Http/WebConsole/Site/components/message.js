@@ -38,6 +38,18 @@ const PROPERTIES = [
 export const sizeOf = ({ bodyBytes, body, bodyBase64 = '' }) =>
     bodyBytes ?? (body == null ? atob(bodyBase64).length : new TextEncoder().encode(body).length);
 
+/**
+ * A message that was published with a delay has the end of that delay as its `publishedMs`.
+ * @param {number} publishedMs @param {number} [untilMs]
+ */
+function timesOf(publishedMs, untilMs) {
+    if (!untilMs) {
+        return time(publishedMs);
+    }
+
+    return `${publishedMs < untilMs ? `${time(publishedMs)}, ` : ''}ready at ${time(untilMs)}`;
+}
+
 /** @param {[string, unknown]} entry */
 const asFact = ([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)];
 
@@ -48,9 +60,7 @@ const asFact = ([name, value]) => [name, typeof value === 'string' ? value : JSO
 export function Message({ message, isInExchange, children }) {
     const { id, state, publishedMs, untilMs, deliveries = 0, failures = 0, redelivered } = message;
     const { deaths = [], headers = {}, notes = {}, body = '', bodyBase64 } = message;
-    const when = isInExchange
-        ? `due at ${time(untilMs ?? publishedMs)}`
-        : `${time(publishedMs)}${untilMs ? `, ready at ${time(untilMs)}` : ''}`;
+    const when = isInExchange ? `due at ${time(untilMs ?? publishedMs)}` : timesOf(publishedMs, untilMs);
     const expiry = message.expiresMs ? `, expires at ${time(message.expiresMs)}` : '';
     const lists = Object.entries({
         Notes: Object.entries(notes).map(asFact),
@@ -87,6 +97,7 @@ export function Message({ message, isInExchange, children }) {
                 <p class="reason">
                     Dead letter: it ${REASONS[death.reason] ?? death.reason} in <${QueueLink} name=${death.queue} />
                     ${death.count > 1 ? `, ${death.count} times since` : ' at'} ${time(death.firstMs)}.
+                    It had come through ${death.exchange} with the key <code>${death.routingKey}</code>.
                 </p>`,
             )}
             <pre tabindex="0">${(bodyBase64 ?? indentJson(body)) || html`<span class="faint">(empty)</span>`}</pre>

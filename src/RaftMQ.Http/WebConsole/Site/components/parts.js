@@ -1,5 +1,5 @@
 // Small components that most pages use.
-import { clock, number } from '../lib/format.js';
+import { clock, number, visible } from '../lib/format.js';
 import { html, useId } from '../lib/preact.js';
 import { link } from '../lib/route.js';
 
@@ -31,10 +31,10 @@ export const Badge = ({ tone = '', children }) => html`<span class="badge ${tone
 export const Empty = ({ children }) => html`<p class="empty">${children}</p>`;
 
 /** @param {{name: string}} props */
-export const QueueLink = ({ name }) => html`<a href=${link('queues', name)}>${name}</a>`;
+export const QueueLink = ({ name }) => html`<a href=${link('queues', name)}>${visible(name)}</a>`;
 
 /** @param {{name: string}} props */
-export const ExchangeLink = ({ name }) => html`<a href=${link('exchanges', name)}>${name}</a>`;
+export const ExchangeLink = ({ name }) => html`<a href=${link('exchanges', name)}>${visible(name)}</a>`;
 
 /**
  * A link to what happened to a message. `id` is any id of the message.

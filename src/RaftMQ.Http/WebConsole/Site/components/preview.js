@@ -19,9 +19,32 @@ function previewOf({ method, path, body }) {
     return { method, path: target, body };
 }
 
+/** @typedef {Resource<Api.PreviewResponse> & {confirm: (removesAll: boolean) => Promise<Effect>}} PreviewState */
+/** @typedef {{holds: boolean, dropped?: number}} Effect */
+
+/** Messages keep arriving, so a count may grow by this share before the user must confirm again. */
+const TOLERANCE = 0.1;
+
+const HARMS = /** @type {const} */ ([
+    'dropped',
+    'deadLettered',
+    'permanent',
+    'expiring',
+    'refusing',
+    'overdue',
+    'passwordsReplaced',
+    'rightsNarrowed',
+]);
+
+/** @param {Api.PreviewResponse} shown @param {Api.PreviewResponse} present @param {boolean} removesAll */
+const isWorse = (shown, present, removesAll) =>
+    Boolean(present.final && !shown.final)
+    || (!removesAll && HARMS.some(harm => (present[harm] ?? 0) > (shown[harm] ?? 0) * (1 + TOLERANCE)));
+
 /**
  * The preview of a change. It has neither `data` nor `error` until the response for this very request has come.
- * @param {ApiRequest | false} change @returns {Resource<Api.PreviewResponse>}
+ * `confirm` repeats the preview just before the change. If the change would now do more harm, it shows the new preview.
+ * @param {ApiRequest | false} change @returns {PreviewState}
  */
 export function usePreview(change) {
     const path = change ? `${change.path} ${JSON.stringify(change.body)}` : undefined;
@@ -45,7 +68,18 @@ export function usePreview(change) {
             clearTimeout(timer);
         };
     }, [path]);
-    return result.path === path ? result : {};
+    const shown = result.path === path ? result : {};
+    async function confirm(/** @type {boolean} */ removesAll) {
+        const { data } = change && shown.data ? await attempt(previewOf(change)) : {};
+        const holds = !data || !shown.data || !isWorse(shown.data, data, removesAll);
+        if (!holds) {
+            setResult({ data, path });
+        }
+
+        return { holds, dropped: data?.dropped };
+    }
+
+    return { ...shown, confirm };
 }
 
 /** @param {Api.PreviewResponse} [preview] */

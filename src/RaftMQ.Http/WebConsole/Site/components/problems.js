@@ -4,6 +4,9 @@ import { html } from '../lib/preact.js';
 import { link } from '../lib/route.js';
 import { Badge } from './parts.js';
 
+/** @param {string} code */
+export const isOfClient = code => code === 'failing-client' || code === 'connection-leak';
+
 /**
  * What is wrong and what to do, in the words of the node.
  * @param {{problems: Api.OverviewProblem[], hasLinks?: boolean}} props
@@ -36,8 +39,16 @@ export const Problems = ({ problems, hasLinks }) => html`
                 }
                 ${
                     hasLinks
+                    && isOfClient(code)
+                    && hasRole('monitor')
+                    && html`
+                    <a href=${link('connections', '', { errors: code === 'failing-client' && 'all' })}>Open the connections</a>`
+                }
+                ${
+                    hasLinks
                     && queue == null
                     && node != null
+                    && !isOfClient(code)
                     && hasRole('monitor')
                     && html`
                     <a href=${link('cluster')}>Open the cluster</a>`

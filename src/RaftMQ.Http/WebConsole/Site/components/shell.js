@@ -1,7 +1,7 @@
 // What every page has around it: navigation, the state of the connection, the user.
 import { api } from '../lib/api.js';
 import { live, updates, useEvents } from '../lib/live.js';
-import { hasRole, login, logOut } from '../lib/login.js';
+import { hasRole, login, logOut, updateUser } from '../lib/login.js';
 import { html, useEffect, useRef, useState } from '../lib/preact.js';
 import { required } from '../lib/required.js';
 import { useResource } from '../lib/resource.js';
@@ -13,6 +13,7 @@ import { Icon } from './icon.js';
 import { Brand } from './parts.js';
 import { SearchBox } from './search-box.js';
 
+const USER_REFRESH_MS = 5_000;
 const THEME_KEY = 'raftmq.theme';
 document.documentElement.dataset.theme = localStorage.getItem(THEME_KEY) ?? '';
 
@@ -22,6 +23,10 @@ export function Shell({ pages, current, children }) {
     const main = useRef(/** @type {HTMLElement | null} */ (null));
     const isFirstPage = useRef(true);
     useEvents(current.id === 'queues' ? name : '');
+
+    // An administrator may change the role or the permissions while the page is open.
+    const { data: who } = useResource(api('GET /v1/whoami'), { refreshMs: USER_REFRESH_MS });
+    useEffect(() => void (who && login.value.user && updateUser(who)), [JSON.stringify(who)]);
     useEffect(() => {
         document.title = `${name || current.title} · RaftMQ`;
 

@@ -1,5 +1,5 @@
 // Lists. Their search, order and page are parameters of the address, so a link keeps them.
-import { number } from '../lib/format.js';
+import { number, visible } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { route, setParameters } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
@@ -7,9 +7,20 @@ import { Empty } from './parts.js';
 
 export const PAGE_SIZE = 50;
 
+const FAULTS_FIRST = { sort: 'state', order: 'desc' };
+
+/** A text up to this length, such as a time, an address or a name, stays in one line. */
+const SHORT_TEXT = 32;
+
+/** @param {unknown} content */
+const whole = content =>
+    typeof content === 'string' && content.length <= SHORT_TEXT ? html`<span class="whole">${visible(content)}</span>` : content;
+
 /** The parameters `search`, `sort`, `order`, `offset` and `limit` for a request. */
 export function useListParameters() {
-    const { search = '', sort, order, offset } = useStore(route).parameters;
+    const { page, parameters } = useStore(route);
+    const { search = '', offset } = parameters;
+    const { sort, order } = parameters.sort || page !== 'queues' ? parameters : FAULTS_FIRST;
     const ordering = /** @type {Pick<QueueListParameters, 'sort' | 'order'>} */ ({ sort, order });
     return { search, ...ordering, offset: Math.max(0, parseInt(offset, 10) || 0), limit: PAGE_SIZE };
 }
@@ -37,11 +48,11 @@ export function Table({ rows, rowKey, columns, buttons, empty }) {
                 ${rows.map(
                     row => html`
                     <tr key=${rowKey(row)}>
-                        <th scope="row">${first.cell(row)}</th>
+                        <th scope="row">${whole(first.cell(row))}</th>
                         ${others.map(
                             ({ title, cell, isNumber, isMinor }) => html`
                             <td class="${isNumber ? 'number' : ''} ${isMinor?.(row) ? 'minor' : ''}" data-title=${title}>
-                                ${cell(row)}
+                                ${whole(cell(row))}
                             </td>`,
                         )}
                         ${buttons && html`<td class="row-buttons">${buttons(row)}</td>`}
@@ -67,7 +78,7 @@ export function Search({ label }) {
     const { search } = useListParameters();
     return html`
         <input type="search" aria-label=${label} placeholder=${label} value=${search} autocapitalize="off" spellcheck=${false}
-            onInput=${event => setParameters({ search: event.target.value, offset: 0 })} />`;
+            onInput=${event => setParameters({ search: event.target.value, offset: 0, from: '' })} />`;
 }
 
 /** @param {{total: number}} props */
@@ -90,6 +101,25 @@ export function Pager({ total }) {
                 ${button('Previous', Math.min(last, Math.max(0, offset - PAGE_SIZE)))}
                 ${button('Next', Math.min(last, offset + PAGE_SIZE))}
                 ${button('Last', last)}
+            </div>
+        </div>`
+    );
+}
+
+/**
+ * The pager of a list whose pages begin at a name. The parameter `from` of the address has that name.
+ * @param {{next: Maybe<string>}} props
+ */
+export function CursorPager({ next }) {
+    const { from } = useStore(route).parameters;
+    return (
+        (from || next)
+        && html`
+        <div class="pager">
+            <span role="status">${from ? `From ${from}` : 'The first page'}</span>
+            <div class="buttons">
+                <button aria-disabled=${!from} onClick=${() => setParameters({ from: '' })}>First</button>
+                <button aria-disabled=${!next} onClick=${() => setParameters({ from: next ?? from })}>Next</button>
             </div>
         </div>`
     );

@@ -82,7 +82,7 @@ export function Tail({ exchange }) {
                     ${error && html`<${Failure} error=${error} />`}
                     ${skipped > 0 && html`<p class="note warning">Skipped ${count(skipped, 'message')} that came too fast.</p>`}
                     ${gap && html`<p class="note warning">${gap}</p>`}
-                    ${scope && html`<p class="hint">${scope}${older}</p>`}
+                    ${scope && html`<p class="hint">${path ? scope : 'The tail is not running.'}${older}</p>`}
                 </div>
             </form>
             ${

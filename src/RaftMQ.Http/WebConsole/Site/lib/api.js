@@ -1,4 +1,6 @@
 // Requests to the public HTTP API of this node. Their types are in ../../api.d.ts.
+import { detailOf } from './advice.js';
+import { parseResponse } from './json.js';
 import { queryOf, route } from './route.js';
 import { Store } from './store.js';
 
@@ -89,7 +91,7 @@ export async function open({ method = 'GET', path: target, body, upload, key, ke
     /** @type {Partial<Api.ProblemResponse> & Management.Problem} */
     const problem = await response.json().catch(() => ({}));
     const title = problem.title ?? (problem.reason ? 'The request was refused' : `The response was ${response.status}`);
-    throw new ApiError(response.status, title, problem.detail ?? problem.reason, problem.code);
+    throw new ApiError(response.status, title, detailOf(problem) ?? problem.reason, problem.code);
 }
 
 /**
@@ -105,7 +107,7 @@ export async function send(request, signal) {
     const timer = request.upload ? undefined : setTimeout(() => silence.abort(new DOMException('', 'TimeoutError')), 30_000);
     const stopped = signal ? AbortSignal.any([signal, silence.signal]) : silence.signal;
     const response = await open(request, stopped).finally(() => clearTimeout(timer));
-    return response.json().catch(noAnswer);
+    return response.text().then(parseResponse).catch(noAnswer);
 }
 
 /**

@@ -39,6 +39,12 @@ export function time(ms) {
  */
 export const moment = ms => (new Date(ms).toDateString() === new Date().toDateString() ? clock(ms) : time(ms));
 
+/**
+ * A name with a space at one end gets quotes. Otherwise it would look like another name.
+ * @param {string} name
+ */
+export const visible = name => (name === name.trim() ? name : `"${name}"`);
+
 const MAX_INDENT = 12;
 
 /**

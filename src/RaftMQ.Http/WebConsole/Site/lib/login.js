@@ -1,9 +1,12 @@
 // The page exchanges the password for a token, and keeps only the token (src/RaftMQ.Http/WebConsole/README.md#design).
 import { api, attempt, credentials, send } from './api.js';
+import { route } from './route.js';
 import { finishSignIn } from './sign-in.js';
 import { Store } from './store.js';
+import { current, hasUnreadResult } from './submission.js';
 
 const TOKEN_KEY = 'raftmq.token';
+const TOKEN = /^(rmq_[a-z\d]{16}_[a-f\d]{64}|eyJ[\w-]+\.[\w-]+\.[\w-]+)$/;
 const RETRY_MS = 5_000;
 const RETRY_AFTER_LIMIT_MS = 60_000;
 /** @type {Role[]} */
@@ -11,24 +14,42 @@ const ROLES = ['none', 'monitor', 'operator', 'admin'];
 
 /**
  * `user` is null without a login. `isKnown` is false until the node has first been asked.
- * @typedef {{user: {name: string, role: Role, person?: string} | null, isKnown: boolean, notice: string | null}} Login
+ * @typedef {{user: (Api.WhoAmIResponse & {name: string}) | null, isKnown: boolean, notice: string | null}} Login
  */
 export const login = new Store(/** @type {Login} */ ({ user: null, isKnown: false, notice: null }));
 
 /** @type {number} */
 let retry;
 
-credentials.subscribe(({ wasRefused }) => {
-    if (wasRefused && login.value.user) {
-        forget('Your login has ended. Log in again.');
-    }
-});
+// An import may end the user's own login. Its report stays until the user has closed it.
+for (const store of [credentials, current]) {
+    store.subscribe(() => {
+        if (credentials.value.wasRefused && login.value.user && !hasUnreadResult()) {
+            forget('Your login has ended. Log in again.');
+        }
+    });
+}
 
 /**
  * Whether the user has at least this role.
  * @param {Role} role
  */
 export const hasRole = (role = 'none') => ROLES.indexOf(login.value.user?.role ?? 'none') >= ROLES.indexOf(role);
+
+/**
+ * Whether the user has this kind of permission for any name in the virtual host that is shown. The node checks the name.
+ * @param {'configure' | 'write' | 'read'} access
+ */
+export const may = access =>
+    login.value.user?.permissions?.some(each => each.vhost === route.value.vhost && !['', '^$'].includes(each[access])) ?? true;
+
+export const maySetPolicies = () => hasRole('operator') || Boolean(login.value.user?.policymaker);
+
+/**
+ * Takes over the present role and permissions of the user.
+ * @param {Api.WhoAmIResponse} who
+ */
+export const updateUser = who => login.update({ user: { ...who, name: who.user }, isKnown: true, notice: null });
 
 /** Continues with the token of a sign-in that is ending, or of this tab. Without one, it continues as the guest if it may. */
 export async function resumeLogin() {
@@ -68,6 +89,10 @@ export async function logIn(name, secret) {
     try {
         await exchangeForToken();
         await identify();
+        if (TOKEN.test(secret)) {
+            // A token gets no other token in exchange. Without it, a reload would continue as the guest.
+            sessionStorage.setItem(TOKEN_KEY, secret);
+        }
     } catch (error) {
         use(null);
         throw error;
@@ -106,8 +131,7 @@ async function exchangeForToken() {
 }
 
 async function identify() {
-    const { user: name, role, person } = await send(api('GET /v1/whoami'));
-    login.update({ user: { name, role, person }, isKnown: true, notice: null });
+    updateUser(await send(api('GET /v1/whoami')));
 }
 
 /** @param {unknown} failure */

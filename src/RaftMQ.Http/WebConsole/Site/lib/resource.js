@@ -5,7 +5,8 @@ import { Store, useStore } from './store.js';
 
 const REFRESH_MS = 2_000;
 
-const actions = new Store({ count: 0 });
+/** Counts the calls of `refresh`. */
+export const actions = new Store({ count: 0 });
 
 /** Reads all resources of the page again at once. */
 export const refresh = () => actions.update({ count: actions.value.count + 1 });

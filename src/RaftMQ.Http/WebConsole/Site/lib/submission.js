@@ -1,5 +1,5 @@
 // The action whose dialog is open (components/action.js), and the sending of its request.
-import { send } from './api.js';
+import { ApiError, send } from './api.js';
 import { useState } from './preact.js';
 import { required } from './required.js';
 import { refresh } from './resource.js';
@@ -23,6 +23,10 @@ const running = new Set();
 addEventListener('hashchange', closeAction);
 addEventListener('pagehide', closeAction);
 
+/** Whether the open dialog shows a result, or waits for one. */
+export const hasUnreadResult = () =>
+    current.value.action != null && (!current.value.action.request || running.has(current.value.action));
+
 /** Closes the dialog. A request that is sent goes on, and its result becomes a notice. */
 export function closeAction() {
     const { action } = current.value;
@@ -36,9 +40,11 @@ export function closeAction() {
 
 /**
  * `submit` sends the request. `mayBeDone` says that the outcome of an attempt is unknown.
- * @param {AnyAction} action @param {ApiRequest} request @param {{}} values
+ * @param {AnyAction} action @param {ApiRequest} request
+ * @param {{values: {}, now: unknown, vhost: IfAny<string>, preview: import('../components/preview.js').PreviewState,
+ *     watchDrops: () => Promise<() => Promise<Maybe<Notice>>>}} dialog
  */
-export function useSubmission(action, request, values) {
+export function useSubmission(action, request, { values, now, vhost, preview, watchDrops }) {
     const [state, setState] = useState(/** @type {Submission} */ ({}));
     async function submit() {
         const text = JSON.stringify(values);
@@ -50,8 +56,19 @@ export function useSubmission(action, request, values) {
         setState({ isBusy: true });
         running.add(action);
         try {
+            const effect = isRepeated ? { holds: true } : await preview.confirm(Boolean(action.removesAll));
+            if (!effect.holds) {
+                throw new ApiError(
+                    409,
+                    'Nothing was changed',
+                    'The effect is larger now. Read the new preview, and confirm again.',
+                );
+            }
+
+            const findDrops = effect.dropped && !action.removesAll ? await watchDrops() : null;
             const answer = await (action.send ? action.send(sent, values) : send(sent));
-            finish(action, required(action.done)(answer, values));
+            const result = required(action.done)(answer, values, now);
+            finish(action, typeof result === 'string' ? { notice: result } : result, { vhost, drops: await findDrops?.() });
         } catch (failure) {
             const error = /** @type {ApiError} */ (failure);
             const mayBeDone = isRepeated || error.isOutcomeUnknown;
@@ -63,17 +80,22 @@ export function useSubmission(action, request, values) {
         }
 
         running.delete(action);
+        current.update({});
         refresh();
     }
 
     return { ...state, submit };
 }
 
-/** @param {AnyAction} action @param {string | Notice | AnyAction} result */
-function finish(action, result) {
+/**
+ * `drops` says what a setting has removed besides.
+ * @param {AnyAction} action @param {Notice | AnyAction} result @param {{vhost: IfAny<string>, drops: Maybe<Notice>}} context
+ */
+function finish(action, result, { vhost, drops }) {
     const isOpen = current.value.action === action;
-    if (typeof result === 'string' || 'notice' in result) {
-        current.update({ result: typeof result === 'string' ? { notice: result } : result, ...(isOpen && { action: null }) });
+    if ('notice' in result) {
+        const notice = drops ? { ...drops, notice: `${result.notice} ${drops.notice}` } : result;
+        current.update({ result: { ...notice, vhost }, ...(isOpen && { action: null }) });
     } else if (isOpen || (!result.request && !current.value.action)) {
         current.update({ action: result });
     } else {

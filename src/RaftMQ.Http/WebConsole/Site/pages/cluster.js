@@ -2,7 +2,7 @@ import { addMember, downloadBackup, promoteMember, transferLeadership, removeMem
 import { ActionButton } from '../components/action.js';
 import { nodeColumns, summaryOf } from '../components/nodes.js';
 import { Card, Facts, Heading, Loaded } from '../components/parts.js';
-import { Problems } from '../components/problems.js';
+import { isOfClient, Problems } from '../components/problems.js';
 import { Table } from '../components/table.js';
 import { api } from '../lib/api.js';
 import { count, duration, number } from '../lib/format.js';
@@ -59,7 +59,8 @@ function buttonsOf(member, nodes) {
 export function ClusterPage() {
     const { overview } = useStore(live);
     const cluster = useResource(api('GET /v1/cluster'));
-    const problems = overview?.problems.filter(({ queue, exchange }) => queue == null && exchange == null) ?? [];
+    const problems =
+        overview?.problems.filter(({ code, queue, exchange }) => queue == null && exchange == null && !isOfClient(code)) ?? [];
     return html`
         <${Heading} title="Cluster">
             ${

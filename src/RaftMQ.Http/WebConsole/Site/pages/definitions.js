@@ -116,6 +116,7 @@ function Report({ counts, skipped, warnings, omitted, preview }) {
     return html`
         <div class="report">
             ${preview && html`<${Preview} resource=${{ data: preview }} />`}
+            <p><strong>The file has:</strong></p>
             <${Facts} facts=${Object.entries(counts).map(([kind, items]) => [kind, number(items)])} />
             ${skipped.map(noteOf('Left out'))}
             ${warnings.map(noteOf('Warning'))}

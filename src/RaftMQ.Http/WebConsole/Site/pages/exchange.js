@@ -18,10 +18,7 @@ import { link, route } from '../lib/route.js';
 import { LiveMap } from '../map/map.js';
 import { DelayedMessages } from './queue-messages.js';
 
-const ROUTE_FIELDS = /** @type {const} */ ([
-    { id: 'routingKey', label: 'Routing key', isWide: true },
-    { ...headersField, hint: `${headersField.hint} Write 7 for a number and "7" for a string.` },
-]);
+const ROUTE_FIELDS = /** @type {const} */ ([{ id: 'routingKey', label: 'Routing key', isWide: true }, headersField]);
 
 const PROPERTY_FIELDS = /** @type {const} */ ([
     { id: 'messageId', label: 'Message id', property: 'message_id', isWide: true },

@@ -4,11 +4,12 @@ import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
 import { StateBadge } from '../components/diagnosis.js';
 import { Badge, Card, Count, ExchangeLink, Heading, Loaded } from '../components/parts.js';
-import { PAGE_SIZE, Pager, Search, Table, useListParameters } from '../components/table.js';
+import { CursorPager, Pager, Search, Table, useListParameters } from '../components/table.js';
 import { inHost } from '../lib/api.js';
 import { count, rate } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
+import { route } from '../lib/route.js';
 
 /** @param {Api.ExchangeResponse['counts']} counts */
 const withoutRoute = counts => counts && counts.unroutable + counts.returned;
@@ -82,7 +83,8 @@ function ownFirst(exchanges) {
 export function ExchangesPage() {
     const { search, offset, limit } = useListParameters();
     const bindings = useResource(inHost('GET /v1/bindings', { search, offset, limit }));
-    const exchanges = useResource(inHost('GET /v1/exchanges', { search, limit }));
+    const { from } = route.value.parameters;
+    const exchanges = useResource(inHost('GET /v1/exchanges', { search, limit, after: from }));
     const byName = useResource(inHost('GET /v1/exchanges/{exchange}', { exchange: DEFAULT_EXCHANGE }));
     const noBindings = search
         ? `No binding has "${search}" in a name or in its key.`
@@ -93,12 +95,13 @@ export function ExchangesPage() {
             <${ActionButton} action=${() => bind({})}>Add binding<//>
             <${ActionButton} kind="primary" action=${createExchange}>Create exchange<//>
         <//>
-        <${Card} title="Exchanges" hint=${exchanges.data?.next && `The first ${PAGE_SIZE} are shown. Search for others.`}>
+        <${Card} title="Exchanges">
             <${Loaded} resource=${exchanges}>
                 ${data => html`
-                    <${Table} rows=${ownFirst(byName.data && !search ? [byName.data, ...data.exchanges] : data.exchanges)}
+                    <${Table} rows=${ownFirst(byName.data && !search && !from ? [byName.data, ...data.exchanges] : data.exchanges)}
                         rowKey=${each => each.exchange} columns=${COLUMNS} buttons=${buttonsOf}
-                        empty=${search ? `No exchange has "${search}" in its name.` : 'There are no exchanges yet.'} />`}
+                        empty=${search ? `No exchange has "${search}" in its name.` : 'There are no exchanges yet.'} />
+                    <${CursorPager} next=${data.next} />`}
             <//>
         <//>
         <${Card} title="Bindings" hint="A message follows each binding that matches. Open an exchange to see its map.">

@@ -9,6 +9,7 @@ import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
+import { kindOf } from '../lib/units.js';
 
 /** @typedef {With<Partial<Api.LimitReport>, 'name'>} Limit */
 /** @typedef {keyof Api.ClusterLimitValues} ClusterLimit */
@@ -57,7 +58,7 @@ const MEANINGS = /** @satisfies {{[Name in LimitName | `${string}.${string}`]?: 
 const meaningOf = name => MEANINGS[name.replace(/^(vhost|user)\./, '')];
 
 /** @param {string} name */
-const formatOf = name => (name.endsWith('Bytes') ? bytes : name.endsWith('Ms') ? duration : number);
+const formatOf = name => ({ duration, size: bytes, number })[kindOf(name)];
 
 /** @type {Column<Limit>[]} */
 const COLUMNS = [
@@ -69,7 +70,7 @@ const COLUMNS = [
     { title: 'Allowed', isNumber: true, cell: ({ name, limit }) => (limit == null ? 'unlimited' : formatOf(name)(limit)) },
 ];
 
-const EFFECT = 'The limit applies on all nodes at once. A lower limit deletes nothing; requests that exceed it are refused.';
+const EFFECT = 'The limit applies on all nodes at once. The preview says what it does to the present messages.';
 
 /** @param {Limit} limit */
 const change = ({ name, limit }) =>
@@ -82,7 +83,7 @@ const change = ({ name, limit }) =>
             {
                 id: /** @type {ClusterLimit} */ (name),
                 label: MEANINGS[name] ?? name,
-                kind: 'number',
+                kind: kindOf(name),
                 value: limit,
                 isRequired: true,
                 isWide: true,
@@ -90,7 +91,7 @@ const change = ({ name, limit }) =>
         ],
         request: body => api('PATCH /v1/cluster/limits', {}, body),
         command: values => raftmq('cluster limits', [], { set: `${name}=${Object.values(values)[0] ?? ''}` }),
-        done: () => `Changed ${name}.`,
+        done: limits => `Changed ${name} to ${formatOf(name)(limits[/** @type {ClusterLimit} */ (name)])}.`,
     });
 
 /** @param {Limit} limit */
@@ -152,7 +153,7 @@ function TenantLimits({ kind, back, get, patch }) {
             verb: 'Save',
             previews: true,
             text: EFFECT,
-            fields: [{ id: 'value', label: 'Allowed', kind: 'number', value: limit, placeholder: 'unlimited', isWide: true }],
+            fields: [{ id: 'value', label: 'Allowed', kind: kindOf(name), value: limit, placeholder: 'unlimited', isWide: true }],
             request: ({ value = null }) => patch({ [name]: value }),
             command: ({ value = 'none' }) => raftmq(`${kind} limits`, [tenant], { set: `${name}=${value}` }),
             done: () => `Changed ${name}.`,

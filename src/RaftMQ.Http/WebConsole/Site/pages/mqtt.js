@@ -1,8 +1,8 @@
 // The parts of the queue page that only the queues of MQTT have.
 import { ActionButton } from '../components/action.js';
 import { Badge, Card, Facts, Loaded } from '../components/parts.js';
-import { PAGE_SIZE, Table } from '../components/table.js';
-import { inHost } from '../lib/api.js';
+import { CursorPager, PAGE_SIZE, Table } from '../components/table.js';
+import { api, inHost, send } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { bytes, count, duration, time } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
@@ -46,16 +46,26 @@ export function Session({ queue: { ready, unacked = 0, bytes: size }, session })
 }
 
 /** @param {Api.RetainedMessageResponse} message */
-const deleteRetained = ({ topic, handle }) =>
-    defineAction({
+function deleteRetained({ topic, handle }) {
+    const host = hostOption();
+
+    /** @param {string} of */
+    const requestFor = of => api('DELETE /v1/queues/{queue}/messages/{handle}', { queue: RETAINED, handle: of, ...host });
+    return defineAction({
         title: `Delete the retained message of ${topic}`,
         verb: 'Delete',
         loss: 'The message will be lost. New subscribers get nothing for this topic, and current subscribers are not told.',
-        takesKey: true,
-        request: () => inHost('DELETE /v1/queues/{queue}/messages/{handle}', { queue: RETAINED, handle }),
-        command: () => raftmq('message delete', [RETAINED, handle], hostOption()),
-        done: () => `Deleted the retained message of ${topic}.`,
+        request: () => requestFor(handle),
+        command: () => raftmq('message delete', [RETAINED, handle], host),
+
+        // The device may have published again since the list was read.
+        async send() {
+            const { messages } = await send(api('GET /v1/retained', { filter: topic, from: topic, limit: 1, ...host }));
+            return messages.length > 0 && send(requestFor(messages[0].handle));
+        },
+        done: removal => (removal ? `Deleted the retained message of ${topic}.` : `${topic} has no retained message any more.`),
     });
+}
 
 /** @type {Column<Api.RetainedMessageResponse>[]} */
 const RETAINED_COLUMNS = [
@@ -71,9 +81,6 @@ const RETAINED_COLUMNS = [
 /** @param {Api.RetainedMessageResponse} message */
 const deleteButton = message =>
     html`<${ActionButton} kind="quiet plain" of=${message.topic} action=${() => deleteRetained(message)}>Delete<//>`;
-
-/** @param {string} from */
-const turnTo = from => () => setParameters({ from });
 
 export function RetainedMessages() {
     const { filter, from } = useStore(route).parameters;
@@ -97,17 +104,7 @@ export function RetainedMessages() {
                 ${({ messages, next }) => html`
                     <${Table} rows=${messages} rowKey=${each => each.topic} columns=${RETAINED_COLUMNS} buttons=${deleteButton}
                         empty=${next ? 'None of these topics matches. Press Next to search further.' : 'No topic matches.'} />
-                    ${
-                        (from || next)
-                        && html`
-                        <div class="pager">
-                            <span role="status">${from ? `From ${from}` : 'The first topics'}</span>
-                            <div class="buttons">
-                                <button aria-disabled=${!from} onClick=${turnTo('')}>First</button>
-                                <button aria-disabled=${!next} onClick=${turnTo(next ?? from)}>Next</button>
-                            </div>
-                        </div>`
-                    }`}
+                    <${CursorPager} next=${next} />`}
             <//>
         <//>`;
 }

@@ -1,7 +1,8 @@
-import { deletePolicy, linesOf, setPolicy } from '../actions/policies.js';
+import { deletePolicy, setPolicy } from '../actions/policies.js';
 import { ActionButton } from '../components/action.js';
+import { linesOf } from '../components/fields.js';
 import { Badge, Card, Heading, Loaded } from '../components/parts.js';
-import { PAGE_SIZE, Search, Table, useListParameters } from '../components/table.js';
+import { PAGE_SIZE, Pager, Search, Table, useListParameters } from '../components/table.js';
 import { api } from '../lib/api.js';
 import { count } from '../lib/format.js';
 import { html, useEffect, useRef, useState } from '../lib/preact.js';
@@ -35,11 +36,9 @@ export const PoliciesPage = () => html`
 
 /** @param {{title: string, hint: string, add: string, kind: Management.PolicyKind}} props */
 function Policies({ title, hint, add, kind }) {
-    const { search } = useListParameters();
-    const query = { page: 1, page_size: PAGE_SIZE, name: search };
+    const { search, offset } = useListParameters();
+    const query = { page: 1 + Math.floor(offset / PAGE_SIZE), page_size: PAGE_SIZE, name: search };
     const resource = useResource(api(`GET /api/${kind}/{vhost}`, { vhost: route.value.vhost, ...query }));
-    const more =
-        resource.data && resource.data.page_count > 1 ? ` These are the first ${PAGE_SIZE}. Search to find the others.` : '';
     const buttons = (/** @type {Management.Policy} */ each) => html`
         <${ActionButton} kind="quiet" of=${each.name} action=${() => setPolicy(kind, each)}>Change<//>
         <${ActionButton} kind="quiet risky" of=${each.name} action=${() => deletePolicy(kind, each.name)}>Delete<//>`;
@@ -49,12 +48,13 @@ function Policies({ title, hint, add, kind }) {
     const name = (/** @type {Management.Policy} */ each) => html`<${PolicyName} key=${key} policy=${each} kind=${kind} />`;
     const columns = [{ title: 'Name', cell: name }, ...COLUMNS];
     return html`
-        <${Card} title=${title} hint=${hint + more}
+        <${Card} title=${title} hint=${hint}
             buttons=${html`<${ActionButton} action=${() => setPolicy(kind)}>${add}<//>`}>
             <${Loaded} resource=${resource}>
-                ${({ items }) => html`
+                ${({ items, filtered_count: total }) => html`
                     <${Table} rows=${items} rowKey=${nameOf} columns=${columns} buttons=${buttons}
-                        empty=${search ? `No policy has "${search}" in its name.` : 'There are no policies yet.'} />`}
+                        empty=${search ? `No policy has "${search}" in its name.` : 'There are no policies yet.'} />
+                    <${Pager} total=${total} />`}
             <//>
         <//>`;
 }

@@ -55,7 +55,7 @@ function usePeek(place, name, state) {
         place === 'exchange'
             ? inHost('GET /v1/exchanges/{exchange}/messages', { exchange: name, ...query })
             : inHost('GET /v1/queues/{queue}/messages', { queue: name, state, ...query });
-    const list = useMessageList(request, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
+    const list = useMessageList(request, { scope: filter, ...(search && { refreshMs: SEARCH_REFRESH_MS }) });
     const options = {
         exchange: place === 'exchange' || undefined,
         state,
@@ -80,8 +80,9 @@ function usePeek(place, name, state) {
  */
 function PeekedMessages({ peek: { place, name, search, list, pages, page, lines }, empty }) {
     const { messages = [], searched, hidden } = list.resource.data ?? {};
-    const status =
-        searched == null ? `Page ${page}` : `Searched the ${page === 1 ? 'first' : 'next'} ${count(searched, 'message')}`;
+    const isShort = pages.Next && messages.length < PAGE_SIZE && !hidden;
+    const pageText = `Page ${page}${isShort ? ', which is short because the messages are large' : ''}`;
+    const status = searched == null ? pageText : `Searched the ${page === 1 ? 'first' : 'next'} ${count(searched, 'message')}`;
     const notFound = pages.Next
         ? `None of these messages has "${search}". Press Next to search further.`
         : `No ${page === 1 ? '' : 'further '}message has "${search}".`;

@@ -59,7 +59,7 @@ export function QueuePage() {
  * The queues of MQTT can only be purged and deleted, and a shared subscription not even that.
  * @param {Api.QueueResponse} queue
  */
-function Buttons({ queue: name, type, role, paused }) {
+function Buttons({ queue: name, type, role, paused, session }) {
     const isQueue = !role && type !== 'stream';
     const mayRemove = role === 'retained' ? hasRole('admin') : role !== 'shared-subscription';
     return html`
@@ -67,7 +67,7 @@ function Buttons({ queue: name, type, role, paused }) {
         ${isQueue && html`<${ActionButton} action=${() => receiveOne(name)}>Receive one<//>`}
         ${isQueue && !paused && html`<${ActionButton} action=${() => pauseQueue(name)}>Pause deliveries<//>`}
         ${mayRemove && html`<${ActionButton} kind="risky" action=${() => purgeQueue(name)}>Purge<//>`}
-        ${mayRemove && html`<${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`}`;
+        ${mayRemove && html`<${ActionButton} kind="risky" action=${() => deleteQueue(name, session?.clientId)}>Delete<//>`}`;
 }
 
 const MAX_READERS = 100;

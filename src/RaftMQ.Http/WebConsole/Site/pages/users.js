@@ -3,7 +3,7 @@ import { ActionButton } from '../components/action.js';
 import { Badge, Card, Heading, Loaded } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { api } from '../lib/api.js';
-import { time } from '../lib/format.js';
+import { time, visible } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link } from '../lib/route.js';
@@ -24,7 +24,7 @@ const USERS = [
     {
         title: 'Name',
         cell: ({ user, role, permissions }) => html`
-            <a href=${link('users', user)}>${user}</a>
+            <a href=${link('users', user)}>${visible(user)}</a>
             ${role === 'none' && permissions.length === 0 && html` <${Badge} tone="warning">no permission yet<//>`}`,
     },
     { title: 'Role', cell: ({ role }) => html`<${Badge} tone=${role === 'admin' ? 'accent' : ''}>${role}<//>` },

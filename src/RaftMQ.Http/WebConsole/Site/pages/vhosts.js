@@ -48,6 +48,7 @@ function remove(name) {
         title: `Delete ${name}`,
         verb: 'Delete',
         previews: true,
+        removesAll: true,
         reads: api('GET /v1/vhosts'),
         loss: (_, now) =>
             `Its ${count(queuesOf(now), 'queue')} will be removed with all messages, and so will its exchanges, `
