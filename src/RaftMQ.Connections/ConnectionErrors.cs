@@ -11,8 +11,20 @@ public sealed class ConnectionErrors(ClientErrors errors, string protocol, EndPo
 
     public VirtualHostInfo? VirtualHost { get; set; }
 
+    /// <summary>The queue whose diagnosis names the errors that follow; null for none.</summary>
+    public QueueName? AffectedQueue { get; set; }
+
     /// <summary>Records an error that the client is told.</summary>
-    public void Record(ClientErrorReport error) => errors.Record(error, VirtualHost);
+    public void Record(ClientErrorReport error) =>
+        errors.Record(AffectedQueue is { } queue ? error with { Queue = $"{queue}" } : error, VirtualHost);
+
+    /// <summary>Records that a full queue has refused a message whose publisher expects no result.</summary>
+    public void RecordLostPublish(Problem problem)
+    {
+        string text = $"the queue '{problem.Queue}' is full, and the publisher does not learn that it loses messages; "
+            + "use publisher confirms, or QoS 1";
+        Record(Describe(ClientErrorReport.PublishLost, text, cause: null) with { Queue = problem.Queue });
+    }
 
     /// <summary>Records that the node closes the socket without telling the client why. Only the first call counts.</summary>
     public void RecordAbort(string reason, bool isRoutine = false)

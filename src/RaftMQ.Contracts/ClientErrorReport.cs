@@ -1,8 +1,8 @@
 namespace RaftMQ.Contracts;
 
 /// <summary>Client errors with the same virtual host, user, code and text. Refused logins also have one IP address.</summary>
-/// <param name="Kind">What the node did: channel-closed, link-closed, session-closed, connection-closed, login-refused or
-/// request-refused.</param>
+/// <param name="Kind">What the node did: channel-closed, link-closed, session-closed, connection-closed, login-refused,
+/// request-refused or publish-lost.</param>
 /// <param name="Protocol">The protocol of the client: amqp (0-9-1), amqp10, mqtt or http.</param>
 /// <param name="Text">The reason. At most 400 characters.</param>
 /// <param name="Code">The code of AMQP 0-9-1 or MQTT, or the HTTP status. Missing if the client has got no code.</param>
@@ -37,7 +37,10 @@ public sealed record ClientErrorReport(
     /// <summary>An HTTP client has logged in, but lacks a permission.</summary>
     public const string RequestRefused = "request-refused";
 
-    /// <summary>The queue that the last client wanted to declare, to bind or to consume from.</summary>
+    /// <summary>A full queue has refused a message, and the protocol had no way to tell the publisher.</summary>
+    public const string PublishLost = "publish-lost";
+
+    /// <summary>The queue that the last client wanted to declare, to bind, to consume from or to publish to.</summary>
     public string? Queue { get; init; }
 
     /// <summary>The error condition of AMQP 1.0, such as amqp:not-found. The text begins with it.</summary>

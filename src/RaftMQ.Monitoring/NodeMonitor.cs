@@ -8,14 +8,16 @@ namespace RaftMQ.Monitoring;
 /// </summary>
 public sealed class NodeMonitor
 {
-    private const int MaxRefusals = 20;
+    private const int MaxErrors = 40;
 
     private readonly MessageBroker _broker;
     private readonly PacedNode _queues;
+    private readonly ConnectionGrowth _growth;
 
     public NodeMonitor(MessageBroker broker, ILogger logger)
     {
         _broker = broker;
+        _growth = new ConnectionGrowth(broker.Clients, broker.Clock);
 
         // Scrapes and overviews must not delay the reads of logins, so they have their own name. No user has a control character.
         _queues = broker.Node.For("\0monitor");
@@ -182,8 +184,9 @@ public sealed class NodeMonitor
     /// The errors of the last ten minutes whose clients had named a queue. Those of other nodes are from the last
     /// <see cref="Poll"/>, and so are up to ten seconds old.
     /// </summary>
-    internal ILookup<QueueName, ClientErrorReport> RecentRefusals() => OwnRefusals()
-        .Concat(Poll.Latest?.Facts.Where(node => node.Key != Node).SelectMany(node => node.Value.Refusals ?? []) ?? [])
+    internal ILookup<QueueName, ClientErrorReport> RecentRefusals() => OwnErrors()
+        .Concat(Poll.Latest?.Facts.Where(node => node.Key != Node).SelectMany(node => node.Value.Errors ?? []) ?? [])
+        .Where(each => each is { VirtualHost: not null, Report.Queue: not null })
         .ToLookup(each => QueueName.Of(each.Report.Queue!, each.VirtualHost!.Value), each => each.Report);
 
     /// <summary>Takes time linear in the number of open files.</summary>
@@ -229,7 +232,8 @@ public sealed class NodeMonitor
             StartFault = FindStartFault(),
             FolderFault = FindFolderFault(),
             RecentCrashes = CountRecentCrashes(),
-            Refusals = OwnRefusals(),
+            Errors = OwnErrors(),
+            GrowingServices = _growth.Find(),
             ConnectionRoom = _broker.Clients.Counts.Report().Where(limit => limit.Name == LimitReport.MaxConnections)
                 .Min(limit => Math.Max(0, limit.Limit!.Value - limit.Used) as long?),
             LacksNameInCertificate = status.Membership?.Find(Options.Node) is { } self
@@ -271,17 +275,15 @@ public sealed class NodeMonitor
     }
 
     /// <summary>The virtual hosts take turns, so the errors of one cannot hide those of the others.</summary>
-    private FoundError[] OwnRefusals()
+    private FoundError[] OwnErrors()
     {
         long sinceMs = _broker.Clock.GetUtcNow().ToUnixTimeMilliseconds() - Streak.MaxPauseMs;
-        IEnumerable<FoundError> refusals =
+        IEnumerable<FoundError> errors =
             from tenant in _broker.ClientErrors.Recent()
-            where tenant.VirtualHost is not null
-            from each in tenant.Errors.Where(error => error is { Queue: not null, Routine: false } && error.LastMs > sinceMs)
-                .Index()
+            from each in tenant.Errors.Where(error => error.LastMs > sinceMs && ClientProblems.IsOfProgram(error)).Index()
             orderby each.Index
             select new FoundError(tenant.VirtualHost, each.Item);
-        return [.. refusals.Take(MaxRefusals)];
+        return [.. errors.Take(MaxErrors)];
     }
 }
 
@@ -324,8 +326,10 @@ internal sealed record NodeFacts(
     /// <summary>The crashes of the node within <see cref="LinkHealth.Memory"/>.</summary>
     public int RecentCrashes { get; init; }
 
-    /// <summary>See <see cref="NodeMonitor.RecentRefusals"/>.</summary>
-    public FoundError[]? Refusals { get; init; }
+    /// <summary>The errors of clients in the last ten minutes. See <see cref="ClientProblems.IsOfProgram"/>.</summary>
+    public FoundError[]? Errors { get; init; }
+
+    public GrowingService[]? GrowingServices { get; init; }
 
     /// <summary>How many more connections the node accepts from its largest virtual host and user; null if unknown.</summary>
     public long? ConnectionRoom { get; init; }

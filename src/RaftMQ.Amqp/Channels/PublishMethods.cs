@@ -194,6 +194,10 @@ internal sealed class PublishMethods : IPublishListener, IDisposable
         {
             SendResult(AmqpMethod.BasicNack, isMultiple: false);
         }
+        else if (!mustClose)
+        {
+            _channel.Connection.Errors.RecordLostPublish(problem);
+        }
 
         if (mustClose)
         {

@@ -101,6 +101,10 @@ internal sealed class PublishResults(Amqp10Session session) : IPublishListener
             Connection.Close(error.Scope == ErrorScope.Connection ? error
                 : Refusals.OfConnection(error.Condition, $"a message was refused: {error.Message}"));
         }
+        else if (!hasConfirms)
+        {
+            Connection.Errors.RecordLostPublish(problem);
+        }
 
         return !mustClose;
     }

@@ -9,20 +9,25 @@ internal sealed class ClusterErrors(MessageBroker broker)
     private readonly PeerRpc.Method<ErrorRequest, ErrorPage> _find = broker.Peers.Define<ErrorRequest, ErrorPage>(
         "errors", MonitoringJson.Default, request => Task.FromResult<ErrorPage?>(Find(broker.ClientErrors, request)));
 
+    /// <summary>Adds up the equal errors of several nodes.</summary>
+    public static IEnumerable<FoundError> Merge(IEnumerable<FoundError> errors) =>
+        from found in errors
+        group found.Report by (found.VirtualHost, ClientErrors.KeyOf(found.Report)) into same
+        select new FoundError(same.Key.VirtualHost, same.MaxBy(each => each.LastMs)! with
+        {
+            Count = same.Sum(each => each.Count),
+            FirstMs = same.Min(each => each.FirstMs),
+        });
+
     /// <summary>The role monitor sees all errors. Another user sees its own, in the virtual hosts that it may use.</summary>
     public async Task<ClientErrorList> ListAsync(Caller caller, string? search, TimeSpan timeout)
     {
         bool seesAll = caller.Role >= UserRole.Monitor;
         PeerReply<ErrorPage>[] replies = await _find.CallAllAsync(new(seesAll ? null : caller.Login.User, search), timeout);
         IEnumerable<ClientErrorReport> merged =
-            from found in replies.SelectMany(reply => reply.Value?.Errors ?? [])
+            from found in Merge(replies.SelectMany(reply => reply.Value?.Errors ?? []))
             where seesAll || (found.VirtualHost is { } host && caller.MayUse(host))
-            group found.Report by ClientErrors.KeyOf(found.Report) into same
-            select same.MaxBy(each => each.LastMs)! with
-            {
-                Count = same.Sum(each => each.Count),
-                FirstMs = same.Min(each => each.FirstMs),
-            };
+            select found.Report;
         return new(
             [.. merged.OrderBy(each => each.Routine).ThenByDescending(each => each.LastMs)],
             replies.Any(reply => reply.Value?.IsTruncated == true),

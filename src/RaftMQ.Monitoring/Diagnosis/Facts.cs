@@ -117,8 +117,11 @@ internal readonly struct Facts
         Latest(EventKind.ConsumerLeft) is { What.Cause: EventCause.ConnectionBroke or EventCause.NodeLost } left ? left : null;
 
     /// <summary>The error with which the broker keeps refusing the clients of the queue; null for none.</summary>
-    public ClientErrorReport? Refusal => Moment.RefusalOf(Name) is { Count: >= ManyRefusals } error
+    public ClientErrorReport? Refusal => Moment.ErrorOf(Name, isLoss: false) is { Count: >= ManyRefusals } error
         && (error.LastMs - error.FirstMs) / error.Count < QueueActivity.WindowMs ? error : null;
+
+    /// <summary>The recent messages that the queue has refused, and whose publishers were not told; null for none.</summary>
+    public ClientErrorReport? LostPublishes => Moment.ErrorOf(Name, isLoss: true);
 
     public bool WasNeverRead => !Queue.HadConsumer && Counts.Counters.Accepted == 0;
 

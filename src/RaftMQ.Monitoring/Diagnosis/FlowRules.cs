@@ -43,12 +43,14 @@ internal static class FlowRules
         {
             Bit = 27,
             Title = "Messages have stopped",
+            Scope = RuleScope.All,
             Keys = q => [.. new[] { SilenceOf(q)!.Flow, SilenceOf(q)!.Successor }.OfType<KeyFlow>()],
             Since = q => q.DateOf(SilenceOf(q)!.Flow.LastMs),
             Weight = q => SilenceOf(q)!.Flow.Count,
             Advice = q => SilenceOf(q) is not { Severity: > Normal } silence ? [] :
             [
-                new(silence.Successor is null ? "check the publisher" : "correct the publisher, or bind the new key"),
+                new(silence.Successor is null ? "check the publisher"
+                    : $"correct the publisher, or {(IsOfMqtt(q) ? "subscribe to the new topic" : "bind the new key")}"),
                 ShowKeys(q, silence.Flow),
                 Mute(q, "stopped"),
             ],
@@ -125,10 +127,18 @@ internal static class FlowRules
         return moment.Engine.Flows.KeysOf(flow.Exchange).Append(flow.Service?.Newest ?? flow)
             .Where(next => next.Count >= FewMessages && next.FirstMs > (flow.FirstMs + flow.LastMs) / 2
                 && Math.Abs(next.FirstMs - flow.LastMs) < Streak.MaxPauseMs && moment.NowMs - next.LastMs < silentMs / 2)
+            .Where(next => !IsOfDevices(flow) || KeyWords.ShareAStem($"{flow.Key}", $"{next.Key}"))
             .OrderBy(next => (next.Service != flow.Service, Math.Abs(next.FirstMs - flow.LastMs))).Take(MaxSuccessors)
             .FirstOrDefault(next => next.Service is { } other && flow.Service is { } own
                 && (own == other || KeyWords.BeginAlike($"{own.Name}", $"{other.Name}")));
     }
+
+    /// <summary>All devices count as one service, so only the words of two topics suggest the same publisher.</summary>
+    private static bool IsOfDevices(KeyFlow flow) => $"{flow.Service?.Name}" == FlowTable.MqttClients;
+
+    private static bool IsOfMqtt(in Facts q) => q.Role != QueueRole.Ordinary;
+
+    private static string KeyOf(in Facts q, KeyFlow flow) => IsOfMqtt(q) ? $"{flow.Key}".Replace('.', '/') : $"{flow.Key}";
 
     private static AdviceStep ShowKeys(Facts q, KeyFlow flow) =>
         new("to see the keys that arrive", $"exchange show {ShellWord.Of(Facts.NameOf(flow.Exchange))}{q.HostOption}");
@@ -150,6 +160,11 @@ internal static class FlowRules
     /// <summary>The most serious silence among the keys that have fed a queue; null if all keys go on.</summary>
     private static Silence? SilenceOf(in Facts q)
     {
+        if (IsOfMqtt(q) && q.Counts.Consumers == 0)
+        {
+            return null;
+        }
+
         Silence? worst = null;
         foreach (KeyFlow flow in q.Activity.Sources)
         {
@@ -167,7 +182,7 @@ internal static class FlowRules
 
     /// <summary>
     /// Decides how serious the silence of a routing key is. A batch job that has finished is silent, too. So silence alone is no
-    /// warning: the publisher must still send other messages, or a request must have been refused.
+    /// warning: the publisher must have changed to a key that reaches fewer queues.
     /// </summary>
     private static Silence? Judge(in Facts q, KeyFlow flow)
     {
@@ -181,36 +196,26 @@ internal static class FlowRules
                 : new(flow, successor, isAwaited && successor.Queues < flow.Queues ? Warning : Notice);
         }
 
-        bool isQueueSilent = q.Activity.Arrivals.LastMs <= flow.LastMs;
-        if (q.Counts.Consumers > 0 && isQueueSilent && q.Refusal is not null)
-        {
-            return new(flow, null, Warning);
-        }
-
+        // A key may also end on purpose while its service runs, like that of a marketing campaign.
         long silentMs = q.NowMs - flow.LastMs;
-        long durationMs = flow.LastMs - flow.FirstMs;
-        if (flow.Service is not { IsNamed: true } service || q.NowMs - service.LastMs >= silentMs / 2)
+        bool isServiceActive = flow.Service is { IsNamed: true } service && q.NowMs - service.LastMs < silentMs / 2;
+        if (isAwaited && isServiceActive && silentMs >= Math.Max(2 * MinuteMs, 10 * flow.LongestPause.DurationMs))
         {
-            return isQueueSilent && q.Counts.Total == 0 ? new(flow, null, Normal) : null;
+            return new(flow, null, Notice);
         }
 
-        // Some keys, such as that of a marketing campaign, begin and end while their service runs. But a key that the service has
-        // sent since its start is not expected to end.
-        bool wasAlwaysSent = durationMs >= 2 * MinuteMs && flow.FirstMs - service.FirstMs <= durationMs / 10;
-        bool isLong = silentMs >= Math.Max(2 * MinuteMs, 10 * flow.LongestPause.DurationMs);
-        return isAwaited && wasAlwaysSent && isLong ? new(flow, null, Warning)
-            : isQueueSilent && q.Counts.Total == 0 ? new(flow, null, Normal) : null;
+        return q.Activity.Arrivals.LastMs <= flow.LastMs && q.Counts.Total == 0 ? new(flow, null, Normal) : null;
     }
 
     private static string TextOf(Facts q, Silence silence)
     {
         KeyFlow flow = silence.Flow;
         string what = q.NamesClients && !flow.Exchange.Utf8.IsEmpty
-            ? $"the messages with the key \"{flow.Key}\"" : "the messages";
+            ? $"the messages with the {(IsOfMqtt(q) ? "topic" : "key")} \"{KeyOf(q, flow)}\"" : "the messages";
         string who = q.NamesClients && flow.Service is { IsNamed: true } service ? $"{service.Name}" : "their publisher";
         string why = silence switch
         {
-            { Successor: { } next } => $"; {who} now sends {(q.NamesClients ? $"\"{next.Key}\"" : "another key")}"
+            { Successor: { } next } => $"; {who} now sends {(q.NamesClients ? $"\"{KeyOf(q, next)}\"" : "another key")}"
                 + $"{(next.Exchange.Equals(flow.Exchange) ? "" : $" to {Facts.NameOf(next.Exchange)}")}"
                 + ", which does not reach this queue",
             _ when q.Refusal is not null => $"; {Sentences.Refused(q)}",

@@ -58,8 +58,18 @@ internal sealed class Observation(
     public ExchangeView ViewOf(QueueName exchange) => engine.ViewOf(exchange.VirtualHost, new(exchange.Utf8));
 
     /// <summary>The latest error of a client of a queue, with the number of all recent ones; null for none.</summary>
-    public ClientErrorReport? RefusalOf(QueueName queue) => (_refusals ??= findRefusals()).Contains(queue)
-        ? _refusals[queue].MaxBy(each => each.LastMs)! with { Count = _refusals[queue].Sum(each => each.Count) } : null;
+    /// <param name="isLoss">Whether to look at the lost publishes, or at all other errors.</param>
+    public ClientErrorReport? ErrorOf(QueueName queue, bool isLoss)
+    {
+        _refusals ??= findRefusals();
+        if (!_refusals.Contains(queue))
+        {
+            return null;
+        }
+
+        ClientErrorReport[] errors = [.. _refusals[queue].Where(each => each.Kind == ClientErrorReport.PublishLost == isLoss)];
+        return errors is [] ? null : errors.MaxBy(each => each.LastMs)! with { Count = errors.Sum(each => each.Count) };
+    }
 
     /// <inheritdoc cref="FlowRules.FindSuccessor"/>
     public KeyFlow? SuccessorOf(KeyFlow flow) =>

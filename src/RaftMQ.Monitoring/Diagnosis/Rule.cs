@@ -71,6 +71,12 @@ internal sealed class Rule(string state, Targets subjects, Test test, Func<Facts
     /// <summary>Whether the finding names another virtual host in which a queue of this name has a consumer.</summary>
     public bool NamesOtherHost { get; init; }
 
+    /// <summary>Whether the advice guesses why the consumers are slow. If they have an error, the finding names that.</summary>
+    public bool BlamesConsumers { get; init; }
+
+    /// <summary>The service that has caused the finding, if known. The overview has one problem for all its queues.</summary>
+    public Func<Facts, string?>? Service { get; init; }
+
     public Func<Facts, AdviceStep[]>? Advice { get; init; }
 
     /// <summary>The entry of the trash that has got the messages; 0 for none. Its restore is the last advice.</summary>
@@ -150,20 +156,25 @@ internal sealed class Report
         Weight = rule.Weight(facts);
         SinceMs = rule.Since?.Invoke(facts);
         _otherHost = rule.NamesOtherHost ? facts.Moment.HostWithConsumerOf(Name) : null;
-        _text = rule.Text(facts);
-        _event = rule.Event?.Invoke(facts);
+        Service = rule.Service?.Invoke(facts);
+        bool hasError = rule.BlamesConsumers && facts.Refusal is not null;
+        _text = TextOf(facts);
+        _event = hasError ? facts.AnyClient : rule.Event?.Invoke(facts);
         _keys = Array.ConvertAll(rule.Keys?.Invoke(facts) ?? [], flow => (flow.Exchange, flow.Key));
-        _textWithClients = _event is null && _keys is [] ? null : rule.Text(facts with { NamesClients = true });
+        _textWithClients = _event is null && _keys is [] ? null : TextOf(facts with { NamesClients = true });
         _otherQueue = rule.OtherQueue?.Invoke(facts);
         Message = rule.Message?.Invoke(facts);
         _owningUser = Message is null ? 0 : facts.Queue.OwningUser;
         _trash = facts.Moment.Engine.FindTrash(rule.Trash?.Invoke(facts) ?? 0) is { State: TrashState.Kept } kept
             ? kept.Id : null;
         AdviceStep[] undo = _trash is null ? [] : [new("to get the messages back", $"trash restore {_trash}{facts.HostOption}")];
-        _advice = [.. rule.Advice?.Invoke(facts) ?? [], .. undo];
+        _advice = hasError ? [new("correct the client that fails", "connection errors")]
+            : [.. rule.Advice?.Invoke(facts) ?? [], .. undo];
         _consumer = rule.Consumer?.Invoke(facts);
         _drop = rule.Drop?.Invoke(facts);
         _hint = _drop is null ? rule.Hint?.Invoke(facts) : facts.Moment.HintFor(_drop);
+
+        string TextOf(Facts shown) => hasError ? $"{rule.Text(shown)}; {Sentences.Refused(shown)}" : rule.Text(shown);
     }
 
     public Verdict Verdict { get; }
@@ -171,6 +182,9 @@ internal sealed class Report
     public QueueName Name { get; }
 
     public long Weight { get; }
+
+    /// <inheritdoc cref="Rule.Service"/>
+    public string? Service { get; }
 
     /// <inheritdoc cref="Rule.Since"/>
     public long? SinceMs { get; }

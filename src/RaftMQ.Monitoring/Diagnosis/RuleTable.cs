@@ -89,13 +89,16 @@ internal static class RuleTable
         return all.OrderBy(verdict => verdict.IsMuted).ThenByDescending(verdict => verdict.Severity);
     }
 
-    /// <summary>A number that is higher for a worse state: that of the first verdict of <see cref="Judge"/>.</summary>
+    /// <summary>
+    /// A number that is higher for a worse state: that of the first verdict of <see cref="Judge"/>. All normal states have 0, so
+    /// healthy queues do not change their places in a list.
+    /// </summary>
     public static long RankOf(Facts facts)
     {
         long highest = 0;
         for (int i = 0; i < All.Length; i++)
         {
-            if (All[i].Judge(facts) is { IsMuted: false } verdict)
+            if (All[i].Judge(facts) is { IsMuted: false, Severity: > Normal } verdict)
             {
                 highest = Math.Max(highest, ((int)verdict.Severity * (All.Length + 1)) + All.Length - i);
             }

@@ -47,6 +47,13 @@ internal static class Sentences
 
     public static string Full(Facts q)
     {
+        if (q.LostPublishes is { } lost)
+        {
+            string publisher = q.NamesClients ? EventText.Who(lost) : "the publisher";
+            return $"the full queue has refused {Messages(lost.Count)}, and {publisher} has not noticed, "
+                + "because it has no confirms";
+        }
+
         long refused = q.Moment.Engine.StatisticsOf(q.Queue.Id)!.Value.Refused;
         return $"the queue is full with {Messages(q.Waiting)}, " + (q.Counts.FullQueues == 0
             ? "so each new message removes the oldest one"
@@ -79,7 +86,8 @@ internal static class Sentences
         + $"{(q.Stalled.Held == 1 ? "its consumer has" : "their consumers have")} not acked or rejected any message for "
         + Duration(q.NowMs - q.Stalled.SinceMs);
 
-    public static string NoConsumer(Facts q) => $"nobody is receiving, with {Messages(q.Counts.Depth.Ready)} ready{WhenFull(q)}"
+    public static string NoConsumer(Facts q) => $"nobody is receiving, with {Messages(q.Counts.Ready)} ready"
+        + $"{(q.Counts.Blocked > 0 ? $" and {q.Counts.Blocked:N0} blocked" : "")}{WhenFull(q)}"
         + (q.Refusal is null ? "" : $"; {Refused(q)}")
         + (q is { WasNeverRead: true, WaitingNamesake: { } other } && other.VirtualHost == q.Name.VirtualHost
             ? $"; a consumer waits at the queue \"{other}\", which has never got a message" : "")
@@ -92,9 +100,15 @@ internal static class Sentences
     public static string Refused(Facts q)
     {
         ClientErrorReport error = q.Refusal!;
-        return q.NamesClients
-            ? $"{EventText.Who(error)} was refused {Times(error.Count)} with {error.FormatReason()}"
-            : $"a client was refused {Times(error.Count)} with the error {error.FormatCode() ?? error.Condition}";
+        string verb = error.Kind == ClientErrorReport.ConnectionClosed ? "disconnected" : "refused";
+        string what = $"was {verb} {Times(error.Count)}";
+        if (q.NamesClients)
+        {
+            return $"{EventText.Who(error)} {what} with {error.FormatReason()}";
+        }
+
+        string? code = error.FormatCode() ?? error.Condition;
+        return code is not null ? $"a client {what} with the error {code}" : $"a client {what}";
     }
 
     public static string DeadLetters(Facts q)

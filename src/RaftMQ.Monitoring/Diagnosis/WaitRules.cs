@@ -48,8 +48,10 @@ internal static class WaitRules
     {
         Bit = 3,
         Title = "Queue full",
+        Event = q => q.LostPublishes is null ? null : q.AnyClient,
         Advice = q =>
         [
+            .. q.LostPublishes is null ? Array.Empty<AdviceStep>() : [new("let the publisher use confirms")],
             new(
                 "consume messages, or raise the limit",
                 $"queue set {q.Argument} --max-{(q.Waiting >= q.Settings.MaxMessages ? "messages" : "bytes")} N"),
@@ -60,6 +62,7 @@ internal static class WaitRules
     {
         Bit = 4,
         Title = "Messages keep failing",
+        BlamesConsumers = true,
         Since = q => q.Repeated is null ? q.DateOf(q.Activity.GivenUp.FirstMs) : null,
         Message = q => q.Repeated is { } repeated ? new(q.Name, repeated.Message, repeated.Position, repeated.RetryQueue) : null,
         Advice = q => q.Repeated is not { Message: var message } ? [new("look for the error in the log of the consumers")] :
@@ -108,6 +111,7 @@ internal static class WaitRules
     {
         Bit = 5,
         Title = "Consumer stalled",
+        BlamesConsumers = true,
         Scope = RuleScope.All,
         Since = q => q.DateOf(q.Stalled.SinceMs),
         NamesConsumers = true,
@@ -121,6 +125,8 @@ internal static class WaitRules
         Event = q => q.Latest(EventKind.ConsumerLeft) ?? q.AnyClient,
         Since = q => q.Latest(EventKind.ConsumerLeft)?.TimeMs ?? q.PublishedDateOfFirst(MessageState.Ready),
         NamesOtherHost = true,
+        Service = q =>
+            q.Latest(EventKind.ConsumerLeft)?.What.Sender is { Client.IsEmpty: false } left ? EventText.Who(left) : null,
         OtherQueue = q => q.WasNeverRead && q.WaitingNamesake?.VirtualHost == q.Name.VirtualHost ? q.WaitingNamesake : null,
         Advice = q => q switch
         {
@@ -141,8 +147,11 @@ internal static class WaitRules
     {
         Bit = 9,
         Title = "Backlog grows",
+        Scope = RuleScope.All,
+        BlamesConsumers = true,
         Since = q => LongGrowthOf(q) is { } growth ? q.DateOf(growth.SinceMs) : null,
-        Advice = _ => [new("start more consumers, or make them faster")],
+        Advice = q =>
+            [new(q.Role == QueueRole.Session ? "let the client read faster" : "start more consumers, or make them faster")],
     };
 
     public static Rule FillsMemory { get; } =
@@ -236,11 +245,16 @@ internal static class WaitRules
         If(q.Queue.IsPaused, q.AgeOfFirstMs(MessageState.Ready) >= LongMs ? Warning : Notice);
 
     /// <summary>
-    /// A queue's own limit that slows the publishers down to the pace of the consumers is backpressure. A queue that has pushed
-    /// out messages is <c>losing</c> or <c>dropping</c> instead.
+    /// A queue's own limit that slows the publishers down to the pace of the consumers is backpressure, if they notice. A
+    /// queue that has pushed out messages is <c>losing</c> or <c>dropping</c> instead.
     /// </summary>
     private static Severity? IsFull(in Facts q)
     {
+        if (q.LostPublishes is not null)
+        {
+            return Warning;
+        }
+
         if (q.Counts.FullQueues == 0)
         {
             bool isAtLimit = q is { Waiting: > 0, Queue.IsAtLimit: true, IsFullOfNewest: false };

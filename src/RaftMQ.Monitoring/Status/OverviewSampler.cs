@@ -127,6 +127,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
 {
     private readonly OverviewProblem? _refusal = NodeProblems.WhyRefusing(cluster.Own.Cluster, status, isHanging);
     private readonly OverviewProblem[] _ofMembers = [.. ClusterProblems.Of(cluster), .. ProblemsOfTrash(queues)];
+    private readonly ClientProblem[] _ofClients = [.. ClientProblems.Of(cluster, timeMs)];
 
     public long TimeMs => timeMs;
 
@@ -139,7 +140,8 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
 
     /// <summary>All problems except the findings of queues and exchanges, as a user with the role monitor sees them.</summary>
     public IEnumerable<OverviewProblem> Problems =>
-        ProblemsOfNodes.Concat(LimitsFor(_ => true, _ => true).Select(each => each.Problem));
+        ProblemsOfNodes.Concat(LimitsFor(_ => true, _ => true).Select(each => each.Problem))
+            .Concat(_ofClients.Select(each => each.Problem));
 
     public IEnumerable<OverviewProblem> ProblemsOfNodes => _ofMembers.Prepend(_refusal).OfType<OverviewProblem>();
 
@@ -159,6 +161,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
         [
             .. ofNodes.Select(problem => Seen(problem, FirstSeen.Of(problem))),
             .. LimitsFor(caller.MaySee, queue => caller.MaySee(queue)).Select(each => Seen(each.Problem, FirstSeen.Of(each.Use))),
+            .. _ofClients.Where(each => each.IsVisibleTo(caller)).Take(WorstFindings.MaxKept).Select(each => each.Problem),
             .. queues?.Summarize(caller, maySee, Severity.Warning, FirstSeen) ?? [],
         ];
         ClusterReport own = cluster.Own.Cluster;

@@ -63,20 +63,24 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
         {
             var kind = new FindingKind(state.Name, severity);
             IEnumerable<WorstFindings> ofHosts = byKind[kind];
-            OverviewProblem[] named =
+            (Report Report, QueueName[] Others)[] worst =
             [
-                .. ofHosts.SelectMany(worst => worst.Reports).Where(report => caller.MaySee(report.Name))
-                    .OrderByDescending(report => report.Weight)
-                    .Take(WorstFindings.MaxKept).Select(report => ProblemOf(report, caller, seen)),
+                .. (from findings in ofHosts
+                    from report in findings.Reports
+                    where caller.MaySee(report.Name)
+                    orderby report.Weight descending
+                    select (report, findings.OthersLike(report).Where(name => caller.MaySee(name)).ToArray()))
+                    .Take(WorstFindings.MaxKept),
             ];
+            OverviewProblem[] named = [.. worst.Select(each => ProblemOf(each.Report, each.Others, caller, seen))];
             foreach (OverviewProblem problem in named)
             {
                 yield return problem;
             }
 
             IEnumerable<QueueName> subjects =
-                ofHosts.SelectMany(worst => worst.Subjects).Where(name => maySee is null || caller.MaySee(name));
-            if (named is not [] && subjects.Count() is var all && all > named.Length)
+                ofHosts.SelectMany(each => each.Subjects).Where(name => maySee is null || caller.MaySee(name));
+            if (named is not [] && subjects.Count() is var all && all > worst.Sum(each => 1 + each.Others.Length))
             {
                 bool areQueues = !state.IsOfExchanges;
                 yield return new OverviewProblem(
@@ -188,9 +192,17 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
         }
     }
 
-    private OverviewProblem ProblemOf(Report report, Caller caller, FirstSeen seen)
+    /// <param name="others">The further queues with this finding that the same service has caused.</param>
+    private OverviewProblem ProblemOf(Report report, QueueName[] others, Caller caller, FirstSeen seen)
     {
         (FindingResponse finding, string name) = (report.For(caller, []), Facts.NameOf(report.Name));
+        if (others is not [])
+        {
+            string names = string.Join(", ", others.Take(WorstFindings.MaxKept));
+            string more = others.Length > WorstFindings.MaxKept ? $" and {others.Length - WorstFindings.MaxKept:N0} more" : "";
+            finding = finding with { Text = $"{finding.Text}; the same client has left {names}{more}" };
+        }
+
         (string host, bool isExchange) = ($"{Hosts[report.Name.VirtualHost].Host.Name}", report.Name.IsOfExchange);
         string subject = $"{(isExchange ? "exchange " : "")}{name}{(report.Name.VirtualHost == 0 ? "" : $" in {host}")}";
         return new OverviewProblem(
@@ -261,6 +273,8 @@ internal sealed class WorstFindings
 {
     public const int MaxKept = 5;
 
+    private readonly Dictionary<string, List<QueueName>> _ofServices = [];
+
     public int Count => Subjects.Count;
 
     public List<QueueName> Subjects { get; } = [];
@@ -268,10 +282,24 @@ internal sealed class WorstFindings
     /// <summary>The highest weight first.</summary>
     public List<Report> Reports { get; } = [];
 
+    /// <summary>The other queues that have the finding of a report because of the same service.</summary>
+    public IEnumerable<QueueName> OthersLike(Report report) =>
+        report.Service is null ? [] : _ofServices[report.Service].Where(name => !name.Equals(report.Name));
+
     public void Add(Verdict verdict, in Facts facts, bool withTexts)
     {
         Subjects.Add(facts.Name);
         long weight = verdict.Rule.Weight(facts);
+        if (withTexts && verdict.Rule.Service?.Invoke(facts) is { } service)
+        {
+            (CollectionsMarshal.GetValueRefOrAddDefault(_ofServices, service, out _) ??= []).Add(facts.Name);
+            Reports.RemoveAll(report => report.Service == service && report.Weight < weight);
+            if (Reports.Exists(report => report.Service == service))
+            {
+                return;
+            }
+        }
+
         int place = Reports.Count;
         while (place > 0 && Reports[place - 1].Weight < weight)
         {

@@ -350,6 +350,10 @@ internal sealed class Publishes : IPublishListener, IDisposable
         {
             _connection.Close(refusal);
         }
+        else if (pending.Qos == 0)
+        {
+            _connection.Errors.RecordLostPublish(problem);
+        }
         else
         {
             _connection.Record(refusal);

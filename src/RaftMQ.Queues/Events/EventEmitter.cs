@@ -52,7 +52,8 @@ internal sealed class EventEmitter(EngineState state)
         foreach (Queue target in targets)
         {
             isGroupedByKey |= target.Settings.GroupByRoutingKey;
-            if (flow is not null && target is { Role: QueueRole.Ordinary, Owner: 0 })
+            if (flow is not null && target is { Role: QueueRole.Ordinary, Owner: 0 }
+                or { Role: QueueRole.Session or QueueRole.SharedSubscription })
             {
                 target.Activity.AddSource(flow);
             }

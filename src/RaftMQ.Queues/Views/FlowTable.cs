@@ -75,7 +75,7 @@ public sealed class FlowTable
 
         if (!_services.TryGetValue((target.VirtualHost, name), out PublishingService? service))
         {
-            service = new PublishingService(name.Copy(), isNamed, nowMs);
+            service = new PublishingService(name.Copy(), isNamed);
             _services.Add((target.VirtualHost, service.Name), service);
         }
 
@@ -183,14 +183,12 @@ public sealed class FlowTable
 
 /// <summary>The clients of one virtual host that have the same name.</summary>
 /// <param name="name">The name that the clients have given themselves, or else the name of their user.</param>
-public sealed class PublishingService(Utf8Text name, bool isNamed, long firstMs)
+public sealed class PublishingService(Utf8Text name, bool isNamed)
 {
     public Utf8Text Name => name;
 
     /// <summary>False if the name may stand for several programs, because it is that of a user.</summary>
     public bool IsNamed => isNamed;
-
-    public long FirstMs => firstMs;
 
     /// <summary>When the service has last published, to any exchange.</summary>
     public long LastMs { get; internal set; }

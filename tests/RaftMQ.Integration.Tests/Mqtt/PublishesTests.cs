@@ -117,8 +117,8 @@ public sealed class PublishesTests : MqttTest
         await device.PublishAsync("t", "");
         await watcher.ExpectAsync("30 [ 'full' 00 00 ]", "30 [ 'full' 00 01 ]");
         await watcher.ExpectNothingAsync();
-        Errors.Select(error => error.Kind).Distinct().ShouldBe([ClientErrorReport.RequestRefused]);
-        Errors.Sum(error => error.Count).ShouldBe(4);
+        Errors.GroupBy(error => error.Kind, (kind, errors) => (kind, errors.Sum(error => error.Count)))
+            .ShouldBe([(ClientErrorReport.RequestRefused, 3L), (ClientErrorReport.PublishLost, 1L)]);
     }
 
     [Theory]

@@ -17,11 +17,11 @@ internal sealed class Shop(Func<IEnumerable<int>> ports, TimeProvider clock)
     public const string FailedOrder = "order-4711";
 
     private const int FailedNumber = 4711;
-    private const int RejectEvery = 20;
+    private const int RejectEvery = 5;
     private const int RetryEvery = 15;
     private const int OrdersBeforeUnbind = 25;
 
-    /// <summary>The limit of every queue. <c>payments.failed</c> reaches it after 28 hours, and then drops the oldest.</summary>
+    /// <summary>The limit of every queue. <c>payments.failed</c> reaches it after 7 hours, and then drops the oldest.</summary>
     private const int MaxQueueLength = 5_000;
 
     private static readonly TimeSpan OrderInterval = TimeSpan.FromSeconds(1);

@@ -89,10 +89,6 @@ public sealed class PlantedPatternTests : MqttScene
         _company.Publish("accounts-1", "renamed", "user.registered", until: Start);
         _company.Publish("accounts-2", "renamed", "account.created", from: Start);
 
-        await BoundAsync("omitted", "stopped", "ride.ended");
-        _company.Publish("rides", "omitted", "ride.ended", until: Start);
-        _company.Publish("rides", "omitted", "ride.started");
-
         await BoundAsync("unbound", "stopped", "order.paid");
         await _company.DeclareAsync("unbound.other", exchange: "unbound", keys: "order.paid");
         _company.Work("unbound.other");
@@ -168,6 +164,11 @@ public sealed class PlantedPatternTests : MqttScene
         _company.Publish("marketing", "campaign", "click.seen");
         _company.Publish("marketing", "campaign", "letter.sent", from: 120, until: Start);
 
+        // A key that ends while its service goes on may be a fault, or the end of a promotion. So it is only a notice.
+        await BoundAsync("promotion", null, "sale.offered");
+        _company.Publish("offers", "promotion", "sale.offered", until: Start);
+        _company.Publish("offers", "promotion", "price.changed");
+
         await BoundAsync("phases", null, "load.customers");
         await _company.DeclareAsync("phases.second", exchange: "phases", keys: "load.prices");
         _company.Work("phases.second");
@@ -233,6 +234,11 @@ public sealed class PlantedPatternTests : MqttScene
     private void AddDevices()
     {
         Pattern("mqtt-subscription-sleeper");
+        Pattern("mqtt-subscription-backend", "stopped");
+        _company.At(0, async () => await (await ConnectAsync("backend", isClean: false)).SubscribeAsync("minibar/+/sale"));
+        var minibar = new Lazy<Task<MqttDevice>>(() => ConnectAsync("minibar", isClean: true));
+        Pattern("mqtt-subscription-minibar");
+        _company.Each(async now => await (await minibar.Value).PublishAsync($"{(now < Start ? "" : "/")}minibar/7/sale", "cola"));
         Pattern("mqtt-subscription-twins", "shared-client-id");
         _company.Each(async now =>
         {

@@ -92,7 +92,7 @@ public sealed class GroupAndStreamStatusTests : IAsyncLifetime
         [
             "jobs: the queue is full with 1,000 messages, and refuses new ones; "
                 + "the limit is 1,000 messages, set in the settings of the queue",
-            "jobs: nobody is receiving, with 1,000 messages ready",
+            "jobs: nobody is receiving, with 1 message ready and 999 blocked",
         ]);
     }
 
