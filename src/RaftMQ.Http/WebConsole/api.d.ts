@@ -64,6 +64,7 @@ declare namespace Management {
     type Route<Parameters, Result = unknown, Body = {}> = { parameters: Parameters; body: Body; result: Result };
     type Routes =
         & Record<`GET /api/${PolicyKind}/{vhost}`, Route<{ vhost: string } & PageOptions, Page<Policy>>>
+        & Record<`GET /api/${PolicyKind}/{vhost}/{name}`, Route<{ vhost: string; name: string }, Policy>>
         & Record<`PUT /api/${PolicyKind}/{vhost}/{name}`, Route<{ vhost: string; name: string }, unknown, Omit<Policy, 'name'>>>
         & Record<`DELETE /api/${PolicyKind}/{vhost}/{name}`, Route<{ vhost: string; name: string }>>
         & Record<`GET /api/${'queues' | 'exchanges'}/{vhost}`, Route<SubjectOptions, Page<Subject>>>

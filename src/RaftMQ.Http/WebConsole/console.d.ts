@@ -24,8 +24,10 @@ interface Action<Fields extends readonly Field[], Answer, Now, Result> {
     loss?: string | ((values: ValuesOf<Fields>, now?: Now) => string);
     /** Whether the dialog shows what the request would do. The action cannot start before that. The route must have a preview. */
     previews?: boolean;
-    /** The user asks for all messages to go, so their number may grow between the preview and the change. */
+    /** The user asks for all messages to go, so more of them may go to the trash than the preview has shown. */
     removesAll?: boolean;
+    /** Returns the requests that would put the present settings back. Undo sends them before it restores dropped messages. */
+    reverse?: (request: ApiRequest) => Promise<ApiRequest[]>;
     /** False hides the button, because the node would refuse the user. */
     isAllowed?: boolean;
     /** What the user must type to confirm a loss. */

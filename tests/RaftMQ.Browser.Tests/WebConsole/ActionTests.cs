@@ -68,7 +68,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync("Publish", "The change may have been made", ("Body", "paid"));
         await tab.Page.RouteAsync("**/once/messages", route => route.FulfillAsync(new() { Status = 503 }), new() { Times = 1 });
         await tab.FinishAsync("The response was 503");
-        await tab.FinishAsync("Published");
+        await tab.FinishAsync("was not stored again");
 
         (await cluster.NumberAsync("/v1/queues/once", "published")).ShouldBe(1);
 

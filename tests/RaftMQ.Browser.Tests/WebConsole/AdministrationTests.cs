@@ -27,7 +27,7 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
 
         await tab.GoAsync("vhosts");
         await tab.BeginAsync("Delete a/tenant", ("Type a/tenant to confirm", "a/tenant"));
-        await Expect(tab.Dialog()).ToContainTextAsync("Its 1 queue will be lost");
+        await Expect(tab.Dialog()).ToContainTextAsync("Its 1 queue will be removed");
         await tab.FinishAsync("Deleted");
         await Expect(tab.Row("a/tenant")).ToHaveCountAsync(0);
     }
@@ -187,13 +187,12 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
         await using Tab robot = await chromium.OpenConsoleAsync(cluster.Url(2), "policies");
         await robot.LogInAsync("robot", token);
 
-        await robot.ActAsync("Add policy", "operator", ("Name", "mine"), ("Pattern", "none"), ("Definition", "max-length=2"));
+        await Expect(robot.Card("Operator policies")).ToBeVisibleAsync();
+        await Expect(robot.Button("Add policy")).ToHaveCountAsync(0);
         await robot.GoAsync("definitions");
-        await robot.ActAsync("Export", "refused");
-        await robot.Button("Cancel").ClickAsync();
-        await robot.BeginAsync("Import");
-        await robot.Field("File").SetInputFilesAsync(new FilePayload { Name = "a", MimeType = "a/b", Buffer = "{}"u8.ToArray() });
-        await robot.FinishAsync("refused");
+        await Expect(robot.Button("Export")).ToBeVisibleAsync();
+        await Expect(robot.Button("Import")).ToHaveCountAsync(0);
+        await robot.ActAsync("Export", "Downloaded");
         await robot.LoadAsync("users");
         await Expect(robot.Page.Locator("main")).ToContainTextAsync("admin");
         await Expect(robot.Button("New token for robot")).ToHaveCountAsync(0);

@@ -31,7 +31,7 @@ public sealed class CommandLineTests(Chromium chromium, SharedCluster shared)
             .ShouldMatch("\"maxMessages\":null.*\"drop-oldest\".*\"deadLetterQueue\":\"-failed\"");
         JsonElement message = (await cluster.SendAsync($"GET {path}/messages?{host}")).GetProperty("messages")[0];
         message.GetProperty("body").GetString().ShouldBe(Body);
-        message.GetProperty("headers").GetRawText().ShouldBe("""{"user":"42"}""");
+        message.GetProperty("headers").GetRawText().ShouldBe("""{"user":42}""");
         await RunAsync($"Unbind {Queue} from amq.topic");
         (await cluster.NumberAsync($"/v1/bindings?{host}", "total")).ShouldBe(0);
 

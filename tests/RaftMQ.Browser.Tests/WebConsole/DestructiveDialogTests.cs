@@ -46,7 +46,8 @@ public sealed class DestructiveDialogTests(Chromium chromium, SharedCluster shar
         await Expect(tab.Dialog()).ToContainTextAsync("its 0 messages");
         await tab.Page.RouteAsync("**/v1/queues/counted*", async route =>
         {
-            await (route.Request.Method == "DELETE" ? cluster.PublishAsync("counted", "late") : Task.CompletedTask);
+            bool isReal = route.Request.Method == "DELETE" && !route.Request.Url.Contains("dryRun", StringComparison.Ordinal);
+            await (isReal ? cluster.PublishAsync("counted", "late") : Task.CompletedTask);
             await route.ContinueAsync();
         });
         await tab.FinishAsync("nothing was deleted");
@@ -63,7 +64,8 @@ public sealed class DestructiveDialogTests(Chromium chromium, SharedCluster shar
         await tab.BeginAsync("Delete", ("Type again to confirm", "again"));
         await Expect(tab.Dialog()).ToContainTextAsync("its 0 messages");
         await tab.Page.RouteAsync(
-            url => url.Contains("ifEmpty", StringComparison.Ordinal), LoseResponseAsync, new() { Times = 1 });
+            url => url.Contains("ifEmpty", StringComparison.Ordinal) && !url.Contains("dryRun", StringComparison.Ordinal),
+            LoseResponseAsync, new() { Times = 1 });
 
         await tab.SubmitAsync();
         await Expect(tab.Dialog()).ToContainTextAsync("The change may have been made");

@@ -32,7 +32,7 @@ public sealed class LoginTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
-    public async Task A_token_logs_in_is_not_stored_and_its_end_shows_the_login()
+    public async Task A_token_logs_in_and_its_end_shows_the_login_and_removes_it()
     {
         ConsoleCluster cluster = await shared.GetAsync();
         JsonElement token = await cluster.SendAsync("POST /v1/tokens", new { user = "anna" });
@@ -40,10 +40,10 @@ public sealed class LoginTests(Chromium chromium, SharedCluster shared)
 
         await tab.LogInAsync("", token.GetProperty("token").GetString()!);
         await Expect(tab.Row("leader")).ToBeVisibleAsync();
-        (await StoredAsync(tab)).ShouldBeEmpty();
         await cluster.SendAsync($"DELETE /v1/tokens/{token.GetProperty("id")}");
 
         await Expect(tab.Page.GetByRole(AriaRole.Alert)).ToContainTextAsync("Your login has ended");
+        (await StoredAsync(tab)).ShouldBeEmpty();
     }
 
     [BrowserFact]
@@ -58,7 +58,7 @@ public sealed class LoginTests(Chromium chromium, SharedCluster shared)
             .ToContainTextAsync(["Overview", "Queues", "Exchanges", "Policies", "Trash", "Limits", "Virtual hosts"]);
         await Expect(tab.Page.Locator("nav a")).ToHaveCountAsync(7);
         await Expect(tab.Card("Browse messages")).ToContainTextAsync(Wording.Of("permission for the", "Rights.cs"));
-        await tab.ActAsync("Delete", "no configure permission", ("Type mails to confirm", "mails"));
+        await Expect(tab.Button("Delete")).ToHaveCountAsync(0);
         await tab.GoAsync("users");
         await Expect(tab.Page.Locator("main .note.critical")).ToContainTextAsync("admin");
     }

@@ -86,7 +86,6 @@ public sealed class LostMessageTests(Chromium chromium, SharedCluster shared) : 
 
         await Expect(Problem(tab, "planted: 79 ")).ToContainTextAsync(Wording.Of("the time to live ended"));
         await tab.Link("Queues").ClickAsync();
-        await tab.Button("State").ClickAsync();
 
         await Expect(tab.Page.Locator("th[aria-sort=descending]")).ToHaveTextAsync("State");
         await Expect(tab.Page.Locator("tbody tr").First).ToContainTextAsync("losing");

@@ -37,8 +37,7 @@ public sealed class MqttTests(Chromium chromium, SharedCluster shared)
         await Expect(tab.Card("MQTT session")).ToContainTextAsync("1 message");
         await Expect(tab.Button("Publish")).ToHaveCountAsync(0);
         await tab.ShouldLookRightAsync("mqtt-session");
-        const string Session = "mqtt-subscription-lampqos1";
-        await tab.ActAsync("Delete", "Deleted", ($"Type {Session} to confirm", Session));
+        await tab.ActAsync("Delete", "Deleted lamp", ("Type lamp to confirm", "lamp"));
 
         await tab.GoAsync("queues/mqtt-retained");
         await Expect(tab.Row("home/hall/heat")).ToContainTextAsync("21");

@@ -164,6 +164,9 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
 
         await tab.Page.GetByLabel("Virtual host").SelectOptionAsync("many");
         await Expect(tab.Page.Locator(".pager")).ToContainTextAsync("1–50 of 10,000");
+        await Expect(names.First).ToHaveTextAsync("q7777");
+        await tab.Button("Name").ClickAsync();
+        await Expect(names.First).ToHaveTextAsync("q0000");
         await tab.Button("Next").ClickAsync();
         await Expect(names.First).ToHaveTextAsync("q0050");
         await tab.Button("Last").ClickAsync();
@@ -186,9 +189,11 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
         List<string> requests = [];
         tab.Page.Request += (_, request) => requests.Add(request.Url);
 
-        (double firstMs, long firstBytes) = await LoadAsync();
+        (double firstMs, long firstBytes) = await LoadAsync(except: "queues[?]|map");
         await tab.Page.GotoAsync("about:blank");
-        (double secondMs, long secondBytes) = await LoadAsync();
+
+        // No cache has the overview, and its size depends on the other tests of this cluster.
+        (double secondMs, long secondBytes) = await LoadAsync(except: "queues[?]|map|overview");
 
         TestContext.Current.TestOutputHelper!.WriteLine(
             $"first view: {firstMs:F0} ms, {firstBytes} bytes; second view: {secondMs:F0} ms, {secondBytes} bytes");
@@ -196,7 +201,7 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
         secondBytes.ShouldBeLessThan(10_000);
         requests.ShouldAllBe(url => url.StartsWith(cluster.Url(1), StringComparison.Ordinal));
 
-        async Task<(double Ms, long Bytes)> LoadAsync()
+        async Task<(double Ms, long Bytes)> LoadAsync(string except)
         {
             await tab.Page.GotoAsync($"{cluster.Url(1)}/console");
             IJSHandle shown =
@@ -204,7 +209,7 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
 
             // The list of stuck queues and the map are live data, which the page asks for after it is shown.
             return (await shown.JsonValueAsync<double>(), await tab.Page.EvaluateAsync<long>(
-                "performance.getEntries().filter(entry => !/v1.(queues[?]|map)/.test(entry.name))"
+                $"performance.getEntries().filter(entry => !/v1.({except})/.test(entry.name))"
                 + ".reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)"));
         }
     }
@@ -232,7 +237,7 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
         await Expect(tab.Dialog()).ToContainTextAsync("Preview:");
         await keys.TypeAsync("typed\n");
 
-        await Expect(tab.Page.Locator(".notice")).ToHaveTextAsync("Deleted typed.Undo");
+        await Expect(tab.Page.Locator(".notice")).ToHaveTextAsync("Deleted typed, with 0 messages.Undo");
 
         async Task PressAsync(ILocator wanted)
         {

@@ -169,7 +169,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await tab.Link("All exchanges").ClickAsync();
         await Expect(tab.Page.Locator("main")).ToContainTextAsync("delayed: 1 message");
         await tab.BeginAsync("Delete tomorrow");
-        await Expect(tab.Page.Locator("dialog")).ToContainTextAsync("Its 1 delayed message will be lost");
+        await Expect(tab.Page.Locator("dialog")).ToContainTextAsync("Its 1 delayed message will be removed");
         await tab.Button("Cancel").ClickAsync();
         await cluster.SendAsync("DELETE /v1/exchanges/tomorrow");
         await cluster.SendAsync("DELETE /v1/queues/calls");
@@ -185,8 +185,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
 
         await Expect(tab.Card("Diagnosis")).ToContainTextAsync("warehouse at");
         await Expect(tab.Link("Open the connection")).ToHaveCountAsync(0);
-        await tab.ActAsync("Pause deliveries", "no configure permission");
-        await tab.Button("Cancel").ClickAsync();
+        await Expect(tab.Button("Pause deliveries")).ToHaveCountAsync(0);
         await tab.ActAsync($"Move {message}", "no write permission", ("Target queue", "mails"));
         await tab.Button("Cancel").ClickAsync();
         await tab.ActAsync($"Delete {message}", "The message is unacked at a consumer");

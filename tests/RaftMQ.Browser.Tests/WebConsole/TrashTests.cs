@@ -15,7 +15,7 @@ public sealed class TrashTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync("Purge", "Purged 2 messages", ("Type undone to confirm", "undone"));
         await tab.ActAsync("Undo", "Restored 2 messages to undone");
         await tab.ActAsync("Delete", "Deleted undone", ("Type undone to confirm", "undone"));
-        await tab.ActAsync("Undo", "The queue was created again");
+        await tab.ActAsync("Undo", "It was created again");
 
         (await cluster.NumberAsync("/v1/queues/undone", "ready")).ShouldBe(2);
         await cluster.SendAsync("DELETE /v1/queues/undone?permanent=true");

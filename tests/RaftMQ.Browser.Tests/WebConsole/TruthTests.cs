@@ -61,8 +61,50 @@ public sealed class TruthTests(Chromium chromium, SharedCluster shared)
         await tab.SubmitAsync();
 
         await Expect(tab.Page.Locator(".notice")).ToContainTextAsync("Saved short. This has dropped 48 messages.");
-        await Expect(tab.Button("Undo")).ToBeVisibleAsync();
-        await cluster.SendAsync("DELETE /api/policies/%2F/short");
+        await tab.ActAsync("Undo", "Restored 48 messages");
+
+        await tab.GoAsync("queues/swelling");
+        await tab.ActAsync(
+            "Change settings", "This has dropped 50 messages",
+            ("Message limit", "3"), ("When it is full", "drop-oldest"), ("Type swelling to confirm", "swelling"));
+        await tab.ActAsync("Undo", "Restored 50 messages");
+        (await cluster.SendAsync("GET /v1/queues/swelling")).TryGetProperty("overrides", out _).ShouldBeFalse();
+    }
+
+    [BrowserFact]
+    public async Task A_permanent_purge_asks_again_if_more_messages_have_come()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/erased");
+        await cluster.PublishAsync("erased", "1");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/erased");
+        await tab.BeginAsync("Purge", ("Type erased to confirm", "erased"));
+        await tab.Field("Bypass the trash, so that this cannot be undone").CheckAsync();
+        await Expect(tab.Dialog().Locator(".preview")).ToContainTextAsync("cannot be undone");
+
+        await cluster.PublishAsync("erased", "2", "3");
+
+        await tab.FinishAsync("Nothing was changed");
+        await tab.FinishAsync("Purged 3");
+    }
+
+    [BrowserFact]
+    public async Task The_form_of_a_policy_follows_the_change_of_somebody_else()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await PutAsync(10);
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "policies");
+        await tab.BeginAsync("Change contested", ("Priority", "7"));
+
+        await PutAsync(20);
+
+        await Expect(tab.Field("Definition")).ToHaveValueAsync("max-length=20");
+        await Expect(tab.Field("Priority")).ToHaveValueAsync("7");
+        await cluster.SendAsync("DELETE /api/policies/%2F/contested");
+
+        Task PutAsync(int limit) => cluster.SendAsync(
+            "PUT /api/policies/%2F/contested",
+            new { pattern = "^contested$", definition = new Dictionary<string, int> { ["max-length"] = limit } });
     }
 
     [BrowserFact]
@@ -74,6 +116,7 @@ public sealed class TruthTests(Chromium chromium, SharedCluster shared)
         await cluster.PublishAsync("taken", "one", "two");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "exchanges/postponed");
         await tab.ActAsync("Publish", "routes it when the delay ends", ("Delay", "1 h"));
+        await cluster.SendAsync("DELETE /v1/exchanges/postponed");
 
         await tab.GoAsync("queues/taken");
         await tab.BeginAsync("Receive one");
@@ -92,20 +135,20 @@ public sealed class TruthTests(Chromium chromium, SharedCluster shared)
     {
         const string Headers = "version = 7\nregion = eu\nid=4611686018427387905";
         ConsoleCluster cluster = await shared.GetAsync();
-        await cluster.SendAsync("PUT /v1/exchanges/typed", new { type = "headers" });
-        await cluster.SendAsync("PUT /v1/queues/typed");
-        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "exchanges/typed");
+        await cluster.SendAsync("PUT /v1/exchanges/exact", new { type = "headers" });
+        await cluster.SendAsync("PUT /v1/queues/exact");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "exchanges/exact");
 
-        await tab.ActAsync("Add binding", "Bound", ("Queue", "typed"), ("Headers", Headers));
+        await tab.ActAsync("Add binding", "Bound", ("Queue", "exact"), ("Headers", Headers));
         await tab.Field("Headers").FillAsync(Headers);
         await tab.Button("Find queues").ClickAsync();
         await Expect(tab.Card("Where would this go?")).ToContainTextAsync("To 1 queue");
         await tab.ActAsync("Publish", "Published to 1 queue", ("Headers", Headers));
-        await tab.GoAsync("queues/typed");
+        await tab.GoAsync("queues/exact");
         await tab.OpenMessageAsync();
 
         await Expect(tab.Page.Locator(".message")).ToContainTextAsync("id4611686018427387905");
-        (await cluster.SendAsync("GET /v1/queues/typed/messages")).GetProperty("messages")[0].GetProperty("headers").GetRawText()
+        (await cluster.SendAsync("GET /v1/queues/exact/messages")).GetProperty("messages")[0].GetProperty("headers").GetRawText()
             .ShouldBe("""{"version":7,"region":"eu","id":4611686018427387905}""");
     }
 
@@ -114,10 +157,10 @@ public sealed class TruthTests(Chromium chromium, SharedCluster shared)
     {
         ConsoleCluster cluster = await shared.GetAsync();
         await cluster.SendAsync("PUT /v1/vhosts/elsewhere");
-        await cluster.SendAsync("PUT /v1/queues/undone");
-        await cluster.PublishAsync("undone", "m");
-        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/undone");
-        await tab.ActAsync("Delete", "Deleted undone, with 1 message", ("Type undone to confirm", "undone"));
+        await cluster.SendAsync("PUT /v1/queues/regretted");
+        await cluster.PublishAsync("regretted", "m");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/regretted");
+        await tab.ActAsync("Delete", "Deleted regretted, with 1 message", ("Type regretted to confirm", "regretted"));
 
         await tab.GoAsync("queues?vhost=elsewhere");
         await Expect(tab.Button("Undo")).ToHaveCountAsync(0);

@@ -1,5 +1,5 @@
 import { linesOf, valuesIn } from '../components/fields.js';
-import { api, open } from '../lib/api.js';
+import { api, attempt, open } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { hasRole, maySetPolicies } from '../lib/login.js';
 import { route } from '../lib/route.js';
@@ -21,6 +21,19 @@ const TARGETS = Object.fromEntries(
 const maySet = kind => (kind === 'policies' ? maySetPolicies() : hasRole('operator'));
 
 /**
+ * The request that puts a policy back as it is now; none if the policy cannot be read.
+ * @param {ApiRequest} change @returns {Promise<ApiRequest[]>}
+ */
+async function reverse({ path }) {
+    const { data, error } = await attempt(/** @type {ApiRequest<Management.Policy>} */ ({ method: 'GET', path }));
+    return data
+        ? [{ method: 'PUT', path, body: /** @type {{}} */ (data) }]
+        : error?.status === 404
+          ? [{ method: 'DELETE', path }]
+          : [];
+}
+
+/**
  * Without `current`, it adds a policy.
  * @param {Management.PolicyKind} kind @param {Partial<Management.Policy>} current
  */
@@ -31,24 +44,28 @@ export const setPolicy = (kind, current = { 'apply-to': 'queues' }) =>
         isAllowed: maySet(kind),
         previews: true,
         loss: LOSS,
-        fields: [
+        reads: current.name
+            ? api(`GET /api/${kind}/{vhost}/{name}`, { vhost: route.value.vhost, name: current.name })
+            : undefined,
+        reverse,
+        fields: (/** @type {Inputs} */ _, /** @type {Partial<Management.Policy>} */ now = current) => [
             ...(current.name ? [] : [NAME]),
-            { id: 'pattern', label: 'Pattern', value: current.pattern, hint: 'A regular expression. If empty, all names match.' },
+            { id: 'pattern', label: 'Pattern', value: now.pattern, hint: 'A regular expression. If empty, all names match.' },
             {
                 id: 'priority',
                 label: 'Priority',
                 kind: 'number',
                 min: null,
-                value: current.priority ?? 0,
+                value: now.priority ?? 0,
                 hint: 'If several policies match, the highest priority wins.',
             },
-            { id: 'apply-to', label: 'Applies to', value: current['apply-to'], options: TARGETS },
+            { id: 'apply-to', label: 'Applies to', value: now['apply-to'], options: TARGETS },
             {
                 id: 'lines',
                 label: 'Definition',
                 kind: 'lines',
                 hint: 'One key=value on each line, such as max-length=1000.',
-                value: linesOf(current.definition ?? {}).join('\n'),
+                value: linesOf(now.definition ?? {}).join('\n'),
                 isRequired: true,
             },
         ],
@@ -70,6 +87,7 @@ export const deletePolicy = (kind, name) =>
         verb: 'Delete',
         isAllowed: maySet(kind),
         previews: true,
+        reverse,
         loss:
             'The queues of this policy go back to their declared settings, or get the next policy that matches. '
             + 'If that lowers a limit, waiting messages can be removed.',

@@ -19,6 +19,19 @@ const newSettings = ({ type, ...values }) => ({ type, ...changedSettings(values,
 /** @param {string} verb @param {string} name @param {{}} [options] */
 const queueCommand = (verb, name, options) => raftmq(`queue ${verb}`, [name], { ...options, ...hostOption() });
 
+/**
+ * The requests that put the overrides of a queue back as they are now.
+ * @param {string} queue @param {string[]} changed The settings that are about to change.
+ */
+async function reverseOverrides(queue, changed) {
+    const { data } = await attempt(inHost('GET /v1/queues/{queue}', { queue }));
+    const added = data ? changed.filter(id => !(id in (data.overrides ?? {}))) : [];
+    return [
+        ...(data?.overrides ? [inHost('PATCH /v1/queues/{queue}', { queue }, data.overrides)] : []),
+        ...(added.length > 0 ? [inHost('DELETE /v1/queues/{queue}/overrides', { queue, settings: added.join(',') })] : []),
+    ];
+}
+
 export const createQueue = () =>
     defineAction({
         title: 'Create a queue',
@@ -54,6 +67,7 @@ export const changeQueue = ({ queue, ...current }) =>
         fields: (/** @type {Inputs} */ _, /** @type {Api.QueueResponse | undefined} */ now) => settingFields(now ?? current),
         takesKey: true,
         request: (values, now) => inHost('PATCH /v1/queues/{queue}', { queue }, changedSettings(values, now ?? current)),
+        reverse: ({ body }) => reverseOverrides(queue, Object.keys(body ?? {})),
         command: (values, now) => queueCommand('set', queue, changedSettings(values, now ?? current)),
         done: ({ capped }) =>
             capped
@@ -73,6 +87,7 @@ export const removeOverride = (queue, { id, label }) =>
             + 'waiting messages can be removed.',
         takesKey: true,
         request: () => inHost('DELETE /v1/queues/{queue}/overrides', { queue, settings: id }),
+        reverse: () => reverseOverrides(queue, []),
         command: () => raftmq('queue unset', [queue, id.replace(/[A-Z]/g, '-$&').toLowerCase()], hostOption()),
         done: () => `Changed ${queue}.`,
     });

@@ -1,5 +1,5 @@
 // Undoing a removal (docs/operations/trash.md).
-import { api, attempt, inHost } from '../lib/api.js';
+import { api, attempt, inHost, open } from '../lib/api.js';
 import { curl, hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
 import { may } from '../lib/login.js';
@@ -29,12 +29,13 @@ const RESTORE_TEXT =
 
 /**
  * The notice after a removal, with an action that undoes it.
- * @param {string} notice @param {Omit<Api.RemovalResponse, 'messages'>[]} removals @returns {Notice}
+ * @param {string} notice @param {Omit<Api.RemovalResponse, 'messages'>[]} removals
+ * @param {ApiRequest[]} reversal See `reverse` of an action. @returns {Notice}
  */
-export function withUndo(notice, removals) {
+export function withUndo(notice, removals, reversal = []) {
     const ids = removals.flatMap(({ trash }) => trash || []);
     const warning = removals.some(({ trashFull }) => trashFull) ? ' The trash had no room, so this cannot be undone.' : '';
-    return { notice: notice + warning, undo: ids.length > 0 ? () => restoreAll(ids) : undefined };
+    return { notice: notice + warning, undo: ids.length > 0 ? () => restoreAll(ids, reversal) : undefined };
 }
 
 /** A change of a setting drops its messages in steps, within about this time. */
@@ -43,9 +44,9 @@ const DROPPING_MS = 300;
 /**
  * The response to a change of a setting does not say what it has dropped, but the trash does. Call this before the change, and
  * the returned function after it.
- * @returns {Promise<() => Promise<Maybe<Notice>>>}
+ * @param {ApiRequest[]} reversal @returns {Promise<() => Promise<Maybe<Notice>>>}
  */
-export async function watchDrops() {
+export async function watchDrops(reversal) {
     const request = inHost('GET /v1/trash', { limit: 1_000 });
     const { data: before } = await attempt(request);
     return async () => {
@@ -56,7 +57,14 @@ export async function watchDrops() {
         );
         const dropped = added.reduce((sum, { messages, lost }) => sum + messages + (lost ?? 0), 0);
         const removals = added.map(({ id, kept }) => (kept ? { trash: id } : { trashFull: true }));
-        return dropped > 0 ? withUndo(`This has dropped ${count(dropped, 'message')}.`, removals) : null;
+        if (dropped > 0) {
+            return withUndo(`This has dropped ${count(dropped, 'message')}.`, removals, reversal);
+        }
+
+        const left = new Set(after?.entries.filter(({ kept }) => kept).map(({ id }) => id));
+        const gone = after ? (before?.entries ?? []).filter(({ id, kept }) => kept && !left.has(id)) : [];
+        const erased = gone.reduce((sum, { messages }) => sum + messages, 0);
+        return erased > 0 ? { notice: `This has erased ${count(erased, 'message')} from the trash.` } : null;
     };
 }
 
@@ -98,21 +106,27 @@ export const restoreVirtualHost = (name, id) =>
         done: result => resultOf(textOf(result), [...result.notes]),
     });
 
-/** @param {number[]} ids @returns {AnyAction} */
-export function restoreAll(ids) {
+/** @param {number[]} ids @param {ApiRequest[]} reversal Is sent first. @returns {AnyAction} */
+export function restoreAll(ids, reversal = []) {
     const requestsOf = (/** @type {{renew?: boolean}} */ { renew }) =>
         ids.map(id => inHost('POST /v1/trash/{entry}/restore', { entry: `${id}`, renew }));
-    return ids.length === 1
+    const reverses = reversal.length > 0;
+    return ids.length === 1 && !reverses
         ? restore(ids[0])
         : defineAction({
-              title: `Restore ${ids.length} entries of the trash`,
+              title: reverses ? 'Undo the change' : `Restore ${ids.length} entries of the trash`,
               verb: 'Restore',
-              text: RESTORE_TEXT,
+              text: reverses ? 'The former settings apply again, and the messages return in their order.' : RESTORE_TEXT,
               fields: [RENEW],
               request: values => requestsOf(values)[0],
-              command: ({ renew }) => raftmq('trash restore', ids.map(String), { renew: renew || undefined, ...hostOption() }),
-              curl: values => requestsOf(values).map(curl).join('\n'),
+              command: ({ renew }) =>
+                  !reverses && raftmq('trash restore', ids.map(String), { renew: renew || undefined, ...hostOption() }),
+              curl: values => [...reversal, ...requestsOf(values)].map(curl).join('\n'),
               async send(_, values) {
+                  for (const request of reversal) {
+                      await open(request);
+                  }
+
                   const results = [];
                   for (const request of requestsOf(values)) {
                       results.push(await attempt(request));

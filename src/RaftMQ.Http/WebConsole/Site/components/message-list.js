@@ -120,7 +120,7 @@ export function useMessageList(request, { refreshMs, isStill, scope } = {}) {
     const [marks, setMarks] = useState(/** @type {Record<'opened' | 'selected', string[]>} */ ({ opened: [], selected: [] }));
     const isMarked = marks.opened.length + marks.selected.length > 0;
     const resource = useResource(request, { refreshMs, isStill: isStill || isMarked });
-    const carried = useRef(/** @type {ListedMessage[]} */ ([]));
+    const carried = useRef(/** @type {(ListedMessage & {page: number})[]} */ ([]));
     const { count: actionCount } = useStore(actions);
     useLayoutEffect(() => {
         carried.current = [];
@@ -150,9 +150,9 @@ export const withHandles = messages => messages.map(message => ({ ...message, ha
 /**
  * `pages` maps the label of each button to what it does, or to nothing if there is no such page. `status` names the page.
  * @param {Source & {list: List, messages: ListedMessage[], pages: Record<string, IfAny<() => void>>,
- *     status?: IfAny<string>, note?: IfAny<string>, empty: string}} props
+ *     page?: number, status?: IfAny<string>, note?: IfAny<string>, empty: string}} props
  */
-export function MessageList({ place, name, list, messages, pages, status, note, empty }) {
+export function MessageList({ place, name, list, messages, pages, page = 0, status, note, empty }) {
     const top = useRef(/** @type {HTMLElement | null} */ (null));
     function turn(/** @type {() => void} */ toPage) {
         list.carried.current = selected;
@@ -164,8 +164,10 @@ export function MessageList({ place, name, list, messages, pages, status, note, 
         }
     }
 
-    const known = new Map([...list.carried.current, ...messages].map(message => [message.handle, message]));
-    const selected = [...known.values()].filter(({ handle }) => list.selected.includes(handle));
+    const others = list.carried.current.filter(({ handle }) => !messages.some(each => each.handle === handle));
+    const selected = [...others, ...messages.map(message => ({ ...message, page }))]
+        .filter(({ handle }) => list.selected.includes(handle))
+        .sort((one, other) => one.page - other.page);
     const stateText = [status, list.isPaused && 'updates paused'].filter(Boolean).join(' · ');
     return html`
         <div class="message-list" ref=${top}>

@@ -20,7 +20,7 @@ function previewOf({ method, path, body }) {
 }
 
 /** @typedef {Resource<Api.PreviewResponse> & {confirm: (removesAll: boolean) => Promise<Effect>}} PreviewState */
-/** @typedef {{holds: boolean, dropped?: number}} Effect */
+/** @typedef {{holds: boolean, mayDrop: boolean}} Effect */
 
 /** Messages keep arriving, so a count may grow by this share before the user must confirm again. */
 const TOLERANCE = 0.1;
@@ -39,7 +39,9 @@ const HARMS = /** @type {const} */ ([
 /** @param {Api.PreviewResponse} shown @param {Api.PreviewResponse} present @param {boolean} removesAll */
 const isWorse = (shown, present, removesAll) =>
     Boolean(present.final && !shown.final)
-    || (!removesAll && HARMS.some(harm => (present[harm] ?? 0) > (shown[harm] ?? 0) * (1 + TOLERANCE)));
+    || HARMS.filter(harm => !removesAll || harm === 'permanent').some(
+        harm => (present[harm] ?? 0) > (shown[harm] ?? 0) * (1 + TOLERANCE),
+    );
 
 /**
  * The preview of a change. It has neither `data` nor `error` until the response for this very request has come.
@@ -76,7 +78,7 @@ export function usePreview(change) {
             setResult({ data, path });
         }
 
-        return { holds, dropped: data?.dropped };
+        return { holds, mayDrop: isHarmful(data ?? shown.data) };
     }
 
     return { ...shown, confirm };

@@ -17,9 +17,9 @@ const whole = content =>
     typeof content === 'string' && content.length <= SHORT_TEXT ? html`<span class="whole">${visible(content)}</span>` : content;
 
 /** The parameters `search`, `sort`, `order`, `offset` and `limit` for a request. */
-export function useListParameters() {
+export function useListParameters(offsetName = 'offset') {
     const { page, parameters } = useStore(route);
-    const { search = '', offset } = parameters;
+    const { search = '', [offsetName]: offset } = parameters;
     const { sort, order } = parameters.sort || page !== 'queues' ? parameters : FAULTS_FIRST;
     const ordering = /** @type {Pick<QueueListParameters, 'sort' | 'order'>} */ ({ sort, order });
     return { search, ...ordering, offset: Math.max(0, parseInt(offset, 10) || 0), limit: PAGE_SIZE };
@@ -78,18 +78,18 @@ export function Search({ label }) {
     const { search } = useListParameters();
     return html`
         <input type="search" aria-label=${label} placeholder=${label} value=${search} autocapitalize="off" spellcheck=${false}
-            onInput=${event => setParameters({ search: event.target.value, offset: 0, from: '' })} />`;
+            onInput=${event => setParameters({ search: event.target.value, offset: 0, second: 0, from: '' })} />`;
 }
 
-/** @param {{total: number}} props */
-export function Pager({ total }) {
-    const { offset } = useListParameters();
+/** @param {{total: number, offsetName?: string}} props A second list on a page has the offset `second`. */
+export function Pager({ total, offsetName = 'offset' }) {
+    const { offset } = useListParameters(offsetName);
     const last = PAGE_SIZE * Math.max(0, Math.ceil(total / PAGE_SIZE) - 1);
 
     // A disabled button would lose the focus.
     /** @param {string} label @param {number} target */
     const button = (label, target) => html`
-        <button aria-disabled=${target === offset} onClick=${() => setParameters({ offset: target })}>${label}</button>`;
+        <button aria-disabled=${target === offset} onClick=${() => setParameters({ [offsetName]: target })}>${label}</button>`;
     const range = offset < total ? `${number(offset + 1)}–${number(Math.min(total, offset + PAGE_SIZE))}` : 'None';
     return (
         (total > PAGE_SIZE || offset > 0)

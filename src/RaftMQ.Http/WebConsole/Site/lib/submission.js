@@ -42,7 +42,7 @@ export function closeAction() {
  * `submit` sends the request. `mayBeDone` says that the outcome of an attempt is unknown.
  * @param {AnyAction} action @param {ApiRequest} request
  * @param {{values: {}, now: unknown, vhost: IfAny<string>, preview: import('../components/preview.js').PreviewState,
- *     watchDrops: () => Promise<() => Promise<Maybe<Notice>>>}} dialog
+ *     watchDrops: (reversal: ApiRequest[]) => Promise<() => Promise<Maybe<Notice>>>}} dialog
  */
 export function useSubmission(action, request, { values, now, vhost, preview, watchDrops }) {
     const [state, setState] = useState(/** @type {Submission} */ ({}));
@@ -56,7 +56,7 @@ export function useSubmission(action, request, { values, now, vhost, preview, wa
         setState({ isBusy: true });
         running.add(action);
         try {
-            const effect = isRepeated ? { holds: true } : await preview.confirm(Boolean(action.removesAll));
+            const effect = isRepeated ? { holds: true, mayDrop: false } : await preview.confirm(Boolean(action.removesAll));
             if (!effect.holds) {
                 throw new ApiError(
                     409,
@@ -65,7 +65,8 @@ export function useSubmission(action, request, { values, now, vhost, preview, wa
                 );
             }
 
-            const findDrops = effect.dropped && !action.removesAll ? await watchDrops() : null;
+            const mayDrop = effect.mayDrop && !action.removesAll;
+            const findDrops = mayDrop ? await watchDrops((await action.reverse?.(sent)) ?? []) : null;
             const answer = await (action.send ? action.send(sent, values) : send(sent));
             const result = required(action.done)(answer, values, now);
             finish(action, typeof result === 'string' ? { notice: result } : result, { vhost, drops: await findDrops?.() });
@@ -97,7 +98,7 @@ function finish(action, result, { vhost, drops }) {
         const notice = drops ? { ...drops, notice: `${result.notice} ${drops.notice}` } : result;
         current.update({ result: { ...notice, vhost }, ...(isOpen && { action: null }) });
     } else if (isOpen || (!result.request && !current.value.action)) {
-        current.update({ action: result });
+        current.update({ action: result, ...(drops && { result: { ...drops, vhost } }) });
     } else {
         result.cancel?.();
     }

@@ -4,8 +4,10 @@ import { isHarmful, Preview } from '../components/preview.js';
 import { api, open, save, send } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { bytes, count, number } from '../lib/format.js';
+import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { required } from '../lib/required.js';
+import { route } from '../lib/route.js';
 import { defineAction } from '../lib/submission.js';
 
 const FILE = 'definitions.json';
@@ -21,7 +23,7 @@ const exportFile = () =>
         title: 'Export definitions',
         verb: 'Download',
         text: 'An export of the whole cluster contains the password hashes of all users. Keep the file safe.',
-        fields: [SCOPE],
+        fields: [{ ...SCOPE, ...(!hasRole('admin') && { value: route.value.vhost, isRequired: true }) }],
         request: ({ vhost }) => ({
             ...(vhost ? api('GET /api/definitions/{vhost}', { vhost }) : api('GET /api/definitions')),
             file: FILE,
@@ -65,6 +67,7 @@ const checkFile = () =>
     defineAction({
         title: 'Import definitions',
         verb: 'Check',
+        isAllowed: hasRole('admin'),
         text: 'The file is only checked now. You see a report, and then decide whether to import it.',
         fields: IMPORT_FIELDS,
         request: values => requestOf(values, true),

@@ -36,7 +36,8 @@ export const PoliciesPage = () => html`
 
 /** @param {{title: string, hint: string, add: string, kind: Management.PolicyKind}} props */
 function Policies({ title, hint, add, kind }) {
-    const { search, offset } = useListParameters();
+    const offsetName = kind === 'policies' ? 'offset' : 'second';
+    const { search, offset } = useListParameters(offsetName);
     const query = { page: 1 + Math.floor(offset / PAGE_SIZE), page_size: PAGE_SIZE, name: search };
     const resource = useResource(api(`GET /api/${kind}/{vhost}`, { vhost: route.value.vhost, ...query }));
     const buttons = (/** @type {Management.Policy} */ each) => html`
@@ -54,7 +55,7 @@ function Policies({ title, hint, add, kind }) {
                 ${({ items, filtered_count: total }) => html`
                     <${Table} rows=${items} rowKey=${nameOf} columns=${columns} buttons=${buttons}
                         empty=${search ? `No policy has "${search}" in its name.` : 'There are no policies yet.'} />
-                    <${Pager} total=${total} />`}
+                    <${Pager} total=${total} offsetName=${offsetName} />`}
             <//>
         <//>`;
 }

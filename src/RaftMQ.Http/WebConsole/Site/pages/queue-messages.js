@@ -90,8 +90,8 @@ function PeekedMessages({ peek: { place, name, search, list, pages, page, lines 
     const note = hidden ? `Your topic permission hides ${count(hidden, 'message')}.` : '';
     const noneShown = hidden ? 'This page has no message that you may read.' : nothing;
     return html`
-        <${MessageList} place=${place} name=${name} list=${list} messages=${withHandles(messages)} pages=${pages} status=${status}
-            note=${note} empty=${search ? notFound : noneShown} />
+        <${MessageList} place=${place} name=${name} list=${list} messages=${withHandles(messages)} pages=${pages} page=${page}
+            status=${status} note=${note} empty=${search ? notFound : noneShown} />
         <div class="card-end"><${CommandLine} lines=${lines} /></div>`;
 }
 
