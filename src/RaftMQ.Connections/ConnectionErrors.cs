@@ -15,8 +15,13 @@ public sealed class ConnectionErrors(ClientErrors errors, string protocol, EndPo
     public QueueName? AffectedQueue { get; set; }
 
     /// <summary>Records an error that the client is told.</summary>
-    public void Record(ClientErrorReport error) =>
-        errors.Record(AffectedQueue is { } queue ? error with { Queue = $"{queue}" } : error, VirtualHost);
+    /// <param name="consumed">The queue of a consumer that the error ends. It counts unless the error names another.</param>
+    public void Record(ClientErrorReport error, QueueName? consumed = null)
+    {
+        string? queue = (consumed ?? AffectedQueue)?.ToString();
+        bool isOfConsumer = queue is not null && (error.Queue ?? queue) == queue;
+        errors.Record(isOfConsumer ? error with { Queue = queue, WasConsuming = true } : error, VirtualHost);
+    }
 
     /// <summary>Records that a full queue has refused a message whose publisher expects no result.</summary>
     public void RecordLostPublish(Problem problem)

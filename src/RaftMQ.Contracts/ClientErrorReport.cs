@@ -43,6 +43,9 @@ public sealed record ClientErrorReport(
     /// <summary>The queue that the last client wanted to declare, to bind, to consume from or to publish to.</summary>
     public string? Queue { get; init; }
 
+    /// <summary>True if the client was a consumer of that queue; otherwise missing.</summary>
+    public bool? WasConsuming { get; init; }
+
     /// <summary>The error condition of AMQP 1.0, such as amqp:not-found. The text begins with it.</summary>
     public string? Condition { get; init; }
 

@@ -277,10 +277,9 @@ public sealed class NodeMonitor
     /// <summary>The virtual hosts take turns, so the errors of one cannot hide those of the others.</summary>
     private FoundError[] OwnErrors()
     {
-        long sinceMs = _broker.Clock.GetUtcNow().ToUnixTimeMilliseconds() - Streak.MaxPauseMs;
         IEnumerable<FoundError> errors =
-            from tenant in _broker.ClientErrors.Recent()
-            from each in tenant.Errors.Where(error => error.LastMs > sinceMs && ClientProblems.IsOfProgram(error)).Index()
+            from tenant in _broker.ClientErrors.Streaks()
+            from each in tenant.Errors.Where(ClientProblems.IsOfProgram).Index()
             orderby each.Index
             select new FoundError(tenant.VirtualHost, each.Item);
         return [.. errors.Take(MaxErrors)];

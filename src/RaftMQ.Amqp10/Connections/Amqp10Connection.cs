@@ -60,12 +60,7 @@ internal sealed class Amqp10Connection : ChannelConnection<Amqp10Session>
     public void RecordError(string kind, Amqp10Exception error, QueueName? queue = null)
     {
         ClientErrorReport report = Errors.Describe(kind, $"{error.Condition} - {error.Message}", error.Problem);
-        Errors.Record(report with
-        {
-            Condition = error.Condition,
-            Routine = error.IsRoutine,
-            Queue = report.Queue ?? queue?.ToString(),
-        });
+        Errors.Record(report with { Condition = error.Condition, Routine = error.IsRoutine }, queue);
     }
 
     /// <summary>Sends <c>close</c>, at most once.</summary>

@@ -24,6 +24,7 @@ public sealed partial class ClientErrors
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MaxAge = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<TenantKey, TenantErrors> _tenants = [];
@@ -88,20 +89,23 @@ public sealed partial class ClientErrors
     }
 
     /// <summary>The groups of the last hour, by tenant. The latest group of a tenant is first.</summary>
-    public (uint? VirtualHost, ClientErrorReport[] Errors)[] Recent()
-    {
-        lock (_gate)
-        {
-            return [.. _tenants.Select(each => (each.Key.VirtualHost, each.Value.Groups.Where(IsRecent).Reverse()
-                .Select(group => group.Report).ToArray()))];
-        }
-    }
+    public (uint? VirtualHost, ClientErrorReport[] Errors)[] Recent() => List(MaxAge, group => group.Report);
 
-    /// <summary>What makes errors equal, on one node and across nodes. Each host that guesses a password has a group.</summary>
+    /// <summary>Like <see cref="Recent"/>, but only with the errors since the last pause of ten minutes in each group.</summary>
+    public (uint? VirtualHost, ClientErrorReport[] Errors)[] Streaks() =>
+        List(MaxPause, group => group.Report with { Count = group.Streak.Count, FirstMs = group.Streak.FirstMs });
+
+    /// <summary>
+    /// What makes errors equal, on one node and across nodes. Each host that guesses a password has a group, and so do the
+    /// consumers of each queue.
+    /// </summary>
     internal static ClientErrorReport KeyOf(ClientErrorReport error) => new(
         error.Kind, error.Protocol, error.Text, error.Code, error.User, error.Vhost, error.Routine,
         Address: error.Kind == ClientErrorReport.LoginRefused && IPEndPoint.TryParse(error.Address, out IPEndPoint? client)
-            ? $"{new Credentials(client.Address).Address}" : "");
+            ? $"{new Credentials(client.Address).Address}" : "")
+    {
+        Queue = error.WasConsuming == true ? error.Queue : null,
+    };
 
     [LoggerMessage(
         EventName = "ClientError",
@@ -110,6 +114,15 @@ public sealed partial class ClientErrors
     private static partial void LogError(
         ILogger logger, LogLevel level, string kind, string protocol, string address, string clientName, string user,
         string vhost, string code, string text, long suppressed);
+
+    private (uint? VirtualHost, ClientErrorReport[] Errors)[] List(TimeSpan maxAge, Func<Group, ClientErrorReport> reportOf)
+    {
+        lock (_gate)
+        {
+            return [.. _tenants.Select(each => (each.Key.VirtualHost, each.Value.Groups
+                .Where(group => _clock.GetElapsedTime(group.Timestamp) < maxAge).Reverse().Select(reportOf).ToArray()))];
+        }
+    }
 
     private bool IsRecent(Group group) => _clock.GetElapsedTime(group.Timestamp) < MaxAge;
 
@@ -129,6 +142,8 @@ public sealed partial class ClientErrors
             error = error with { Count = group.Report.Count + 1, FirstMs = group.Report.FirstMs };
         }
 
+        bool goesOn = group.Streak.Count > 0 && _clock.GetElapsedTime(group.Timestamp) < MaxPause;
+        group.Streak = goesOn ? (group.Streak.Count + 1, group.Streak.FirstMs) : (1, error.LastMs);
         (group.Report, group.Timestamp) = (error, _clock.GetTimestamp());
         group.Unlogged++;
         tenant.Groups.Add(group);
@@ -216,6 +231,9 @@ public sealed partial class ClientErrors
         public ClientErrorReport Key { get; } = key;
 
         public ClientErrorReport Report { get; set; } = key;
+
+        /// <summary>The errors since the last <see cref="MaxPause"/>.</summary>
+        public (long Count, long FirstMs) Streak { get; set; }
 
         /// <summary>The time of the last error, on the monotonic clock.</summary>
         public long Timestamp { get; set; }

@@ -127,7 +127,7 @@ internal static class FlowRules
         return moment.Engine.Flows.KeysOf(flow.Exchange).Append(flow.Service?.Newest ?? flow)
             .Where(next => next.Count >= FewMessages && next.FirstMs > (flow.FirstMs + flow.LastMs) / 2
                 && Math.Abs(next.FirstMs - flow.LastMs) < Streak.MaxPauseMs && moment.NowMs - next.LastMs < silentMs / 2)
-            .Where(next => !IsOfDevices(flow) || KeyWords.ShareAStem($"{flow.Key}", $"{next.Key}"))
+            .Where(next => !IsOfDevices(flow) || KeyWords.AreNearlyEqual($"{flow.Key}", $"{next.Key}"))
             .OrderBy(next => (next.Service != flow.Service, Math.Abs(next.FirstMs - flow.LastMs))).Take(MaxSuccessors)
             .FirstOrDefault(next => next.Service is { } other && flow.Service is { } own
                 && (own == other || KeyWords.BeginAlike($"{own.Name}", $"{other.Name}")));
@@ -253,6 +253,16 @@ internal static class KeyWords
 
     /// <summary>The replicas of a service often have names such as <c>accounts-7f9c</c>.</summary>
     public static bool BeginAlike(string one, string other) => Of(one).FirstOrDefault() == Of(other).FirstOrDefault();
+
+    /// <summary>Whether at most one word was added, removed or changed. Another number is another device, not a change.</summary>
+    public static bool AreNearlyEqual(string one, string other)
+    {
+        string[] removed = [.. Of(one).Except(Of(other))];
+        string[] added = [.. Of(other).Except(Of(one))];
+        bool isRenumbered = removed is [var before] && added is [var after]
+            && before.All(char.IsAsciiHexDigit) && after.All(char.IsAsciiHexDigit);
+        return removed.Length <= 1 && added.Length <= 1 && !isRenumbered && ShareAStem(one, other);
+    }
 
     public static bool ShareAStem(string one, string other) => StemsOf(one).Intersect(StemsOf(other)).Any();
 

@@ -157,7 +157,7 @@ internal sealed class Report
         SinceMs = rule.Since?.Invoke(facts);
         _otherHost = rule.NamesOtherHost ? facts.Moment.HostWithConsumerOf(Name) : null;
         Service = rule.Service?.Invoke(facts);
-        bool hasError = rule.BlamesConsumers && facts.Refusal is not null;
+        bool hasError = rule.BlamesConsumers && facts.Refusal is { WasConsuming: true };
         _text = TextOf(facts);
         _event = hasError ? facts.AnyClient : rule.Event?.Invoke(facts);
         _keys = Array.ConvertAll(rule.Keys?.Invoke(facts) ?? [], flow => (flow.Exchange, flow.Key));

@@ -52,9 +52,7 @@ internal static class WaitRules
         Advice = q =>
         [
             .. q.LostPublishes is null ? Array.Empty<AdviceStep>() : [new("let the publisher use confirms")],
-            new(
-                "consume messages, or raise the limit",
-                $"queue set {q.Argument} --max-{(q.Waiting >= q.Settings.MaxMessages ? "messages" : "bytes")} N"),
+            new("consume messages, or raise the limit", $"queue set {q.Argument} --max-{NearerLimit(q)} N"),
         ],
     };
 
@@ -243,6 +241,11 @@ internal static class WaitRules
     /// </summary>
     private static Severity? IsPaused(in Facts q) =>
         If(q.Queue.IsPaused, q.AgeOfFirstMs(MessageState.Ready) >= LongMs ? Warning : Notice);
+
+    private static string NearerLimit(in Facts q) =>
+        q.Settings.MaxBytes is null || (double)q.Waiting / q.Settings.MaxMessages >= (double)q.Counts.Bytes / q.Settings.MaxBytes
+            ? "messages"
+            : "bytes";
 
     /// <summary>
     /// A queue's own limit that slows the publishers down to the pace of the consumers is backpressure, if they notice. A

@@ -66,8 +66,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, LimitUse[
             (Report Report, QueueName[] Others)[] worst =
             [
                 .. (from findings in ofHosts
-                    from report in findings.Reports
-                    where caller.MaySee(report.Name)
+                    from report in findings.Reports.Where(each => caller.MaySee(each.Name)).DistinctBy(WorstFindings.CauseOf)
                     orderby report.Weight descending
                     select (report, findings.OthersLike(report).Where(name => caller.MaySee(name)).ToArray()))
                     .Take(WorstFindings.MaxKept),
@@ -282,6 +281,9 @@ internal sealed class WorstFindings
     /// <summary>The highest weight first.</summary>
     public List<Report> Reports { get; } = [];
 
+    /// <summary>Reports with the same cause are shown as one.</summary>
+    public static object CauseOf(Report report) => report.Service ?? (object)report;
+
     /// <summary>The other queues that have the finding of a report because of the same service.</summary>
     public IEnumerable<QueueName> OthersLike(Report report) =>
         report.Service is null ? [] : _ofServices[report.Service].Where(name => !name.Equals(report.Name));
@@ -290,30 +292,32 @@ internal sealed class WorstFindings
     {
         Subjects.Add(facts.Name);
         long weight = verdict.Rule.Weight(facts);
-        if (withTexts && verdict.Rule.Service?.Invoke(facts) is { } service)
+        string? service = withTexts ? verdict.Rule.Service?.Invoke(facts) : null;
+        if (service is not null)
         {
             (CollectionsMarshal.GetValueRefOrAddDefault(_ofServices, service, out _) ??= []).Add(facts.Name);
-            Reports.RemoveAll(report => report.Service == service && report.Weight < weight);
-            if (Reports.Exists(report => report.Service == service))
-            {
-                return;
-            }
         }
 
-        int place = Reports.Count;
-        while (place > 0 && Reports[place - 1].Weight < weight)
-        {
-            place--;
-        }
-
-        if (withTexts && place < MaxKept)
+        int place = Reports.FindLastIndex(report => report.Weight >= weight) + 1;
+        if (withTexts && IsKeptAt(place, service))
         {
             Reports.Insert(place, new Report(verdict, facts));
-            if (Reports.Count > MaxKept)
+            for (place++; place < Reports.Count; place++)
             {
-                Reports.RemoveAt(MaxKept);
+                if (!IsKeptAt(place, Reports[place].Service))
+                {
+                    Reports.RemoveAt(place--);
+                }
             }
         }
+    }
+
+    /// <summary>A service counts once. It keeps several reports, because a user may see only some of its queues.</summary>
+    private bool IsKeptAt(int place, string? service)
+    {
+        IEnumerable<Report> before = Reports.Take(place);
+        int same = service is null ? 0 : before.Count(report => report.Service == service);
+        return (same > 0 ? same : before.DistinctBy(CauseOf).Count()) < MaxKept;
     }
 }
 

@@ -119,7 +119,23 @@ public sealed class ClientProblemsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_queue_names_the_error_of_its_consumer_instead_of_a_guess()
+    public async Task Errors_before_a_long_pause_do_not_count()
+    {
+        foreach (int seconds in (int[])[.. Enumerable.Repeat(10, 200), 3_000])
+        {
+            Cluster.Clock.Advance(TimeSpan.FromSeconds(seconds));
+            Errors.Record(new(ClientErrorReport.ChannelClosed, "amqp", "the cause", 406));
+        }
+
+        (await ProblemsAsync()).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(true, "images", true)]
+    [InlineData(true, "videos", false)]
+    [InlineData(null, "images", false)]
+    public async Task A_queue_names_the_error_of_its_consumer_instead_of_a_guess(
+        bool? wasConsuming, string firstQueue, bool namesIt)
     {
         IChannel channel = await (await ConnectAsync("resizer")).CreateChannelAsync();
         await channel.QueueDeclareAsync("images", true, false, false);
@@ -130,13 +146,15 @@ public sealed class ClientProblemsTests : IAsyncLifetime
             await channel.BasicNackAsync(image.DeliveryTag, multiple: false, requeue: true);
         }
 
-        for (int i = 0; i < 3; i++)
+        foreach (string queue in (string[])[firstQueue, "images", "images"])
         {
             var error = new ClientErrorReport(ClientErrorReport.ConnectionClosed, "amqp", "missed heartbeats", User: "admin");
-            Errors.Record(error with { Queue = "images" }, Cluster.BrokerOf(1).Clients.All[0].VirtualHost);
+            Errors.Record(
+                error with { Queue = queue, WasConsuming = wasConsuming }, Cluster.BrokerOf(1).Clients.All[0].VirtualHost);
         }
 
-        (await ProblemsAsync()).ShouldContain(text => text.Contains("was disconnected 3 times with missed heartbeats"));
+        (await ProblemsAsync()).Any(text => !text.StartsWith("no-consumer", StringComparison.Ordinal)
+            && text.Contains("was disconnected 3 times with missed heartbeats", StringComparison.Ordinal)).ShouldBe(namesIt);
     }
 
     private async Task<IConnection> ConnectAsync(string name, string user = "admin")
