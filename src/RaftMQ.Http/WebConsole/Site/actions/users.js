@@ -86,7 +86,9 @@ export const removeUser = name =>
  * @param {string} name @param {Api.PermissionResponse} [current]
  */
 export function setPermission(name, current) {
-    /** @type {<Id extends keyof Api.PermissionResponse>(id: Id, label: string, hint: string, value?: string) => Field & {id: Id}} */
+    /**
+     * @type {<Id extends keyof Api.PermissionResponse>(id: Id, label: string, hint: string, value?: string) => Field & {id: Id}}
+     */
     const pattern = (id, label, hint, value) => ({ id, label, hint, value, placeholder: 'nothing', isWide: true });
     const hostField = /** @type {const} */ ({
         id: 'vhost',

@@ -91,6 +91,7 @@ function Dialog({ action, vhost }) {
     const isPreviewed = !previews || Boolean(preview.data ?? preview.error);
     const mayRun = !isBusy && isValid && isRead && isPreviewed && (!name || inputs.confirmation === name);
     const failure = !isBusy && (readError ?? (error && withLabels(error, fields)));
+    const shownPreview = html`<${Preview} resource=${preview} />`;
     const lines = { raftmq: action.command?.(values, now), curl: action.curl?.(values) ?? curl(request) };
 
     // With the focus on a checkbox, a space in the typed name would switch on an option such as "permanent".
@@ -117,7 +118,7 @@ function Dialog({ action, vhost }) {
                 <div id="action-text">${text && html`<div>${text}</div>`}</div>
                 <${Fields} fields=${fields} inputs=${inputs} onChange=${onChange} />
                 <div id="action-loss" aria-live="polite">${loss && html`<p class="note critical">${loss}</p>`}</div>
-                ${previews && isValid && html`<div id="action-preview" aria-live="polite"><${Preview} resource=${preview} /></div>`}
+                ${previews && isValid && html`<div id="action-preview" aria-live="polite">${shownPreview}</div>`}
                 <${Fields} fields=${confirmation} inputs=${inputs} onChange=${onChange} />
                 ${isValid && html`<${CommandLine} lines=${lines} />`}
                 <div class="dialog-end">

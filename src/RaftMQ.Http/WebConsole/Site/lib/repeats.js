@@ -27,7 +27,7 @@ export function runsOf(events) {
 
     /** @type {Run[]} */
     const runs = [];
-    for (let start = 0; start < steps.length; ) {
+    for (let start = 0; start < steps.length;) {
         let best = { start, length: 1, times: 1 };
         for (let length = 1; length <= MAX_CYCLE_LENGTH; length++) {
             let end = start + length;

@@ -98,7 +98,8 @@ export function ExchangesPage() {
         <${Card} title="Exchanges">
             <${Loaded} resource=${exchanges}>
                 ${data => html`
-                    <${Table} rows=${ownFirst(byName.data && !search && !from ? [byName.data, ...data.exchanges] : data.exchanges)}
+                    <${Table}
+                        rows=${ownFirst(byName.data && !search && !from ? [byName.data, ...data.exchanges] : data.exchanges)}
                         rowKey=${each => each.exchange} columns=${COLUMNS} buttons=${buttonsOf}
                         empty=${search ? `No exchange has "${search}" in its name.` : 'There are no exchanges yet.'} />
                     <${CursorPager} next=${data.next} />`}
