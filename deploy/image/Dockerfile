@@ -1,5 +1,5 @@
 # The container image. scripts/release builds it: the context is this folder plus app/, the folder with the single file.
-ARG BASE=mcr.microsoft.com/dotnet/runtime-deps:10.0-noble
+ARG BASE=mcr.microsoft.com/dotnet/runtime-deps:11.0-resolute
 
 # Commands run only in this stage, on the processor of the building machine. So an image for Arm needs no emulator.
 FROM --platform=$BUILDPLATFORM $BASE AS files

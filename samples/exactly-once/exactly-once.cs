@@ -1,6 +1,5 @@
 // Takes numbers from one queue and puts their squares into another, each exactly once.
 // dotnet run [address of a node]
-using System.Net.Http.Json;
 using System.Text.Json;
 
 string node = args.Length > 0 ? args[0] : "http://127.0.0.1:8080";

@@ -80,5 +80,5 @@ internal static class ApiJson
             ? new ProblemResponse("", $"{reason}", (int)response.StatusCode, codes.First(), Detail: null!)
             : TryRead<ProblemResponse>(json);
 
-    private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
+    private static JsonTypeInfo<T> TypeOf<T>() => Options.GetTypeInfo<T>();
 }

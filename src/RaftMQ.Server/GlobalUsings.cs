@@ -34,6 +34,7 @@ global using RaftMQ.Monitoring.Status;
 global using RaftMQ.Mqtt;
 global using RaftMQ.Node;
 global using RaftMQ.Node.Limits;
+global using RaftMQ.Node.Scheduling;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;
 global using RaftMQ.Queues.Users;

@@ -174,7 +174,7 @@ internal static class Program
 
             if (Interlocked.Increment(ref done) is var finished && finished % 500 == 0)
             {
-                await Console.Error.WriteLineAsync($"{finished} of {count} programs");
+                await Console.Error.WriteLineAsync($"{finished} of {count} programs", CancellationToken.None);
             }
         });
     }

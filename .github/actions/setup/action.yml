@@ -11,10 +11,10 @@ runs:
   steps:
     - uses: actions/setup-dotnet@v5
       with:
-        dotnet-version: 10.0.x
+        dotnet-version: 11.0.x
     - uses: actions/setup-node@v6
       with:
-        node-version: 22
+        node-version: 26
     - if: inputs.real-nodes == 'true'
       shell: bash
       run: '"$GITHUB_ACTION_PATH/real-nodes"'

@@ -80,7 +80,8 @@ internal sealed class BackupDownload(Uri node, CommandCredentials credentials) :
         {
             progress?.Erase();
             await CommandConsole.Error.WriteLineAsync(
-                "raftmq: only the checksums of this backup are verified, because this program does not support its version");
+                "raftmq: only the checksums of this backup are verified, because this program does not support its version",
+                cancellation);
         }
 
         return check.IsComplete ? bytes : throw new FormatException("it ends too early");

@@ -29,7 +29,8 @@ internal static class DevAddCommand
         folder.Save(plan.With(node));
         await cluster.UntilAsync(
             next => ClusterText.Arrival(next, (uint)node.Id, "`raftmq dev` starts it"), deadline, cancellation);
-        await CommandConsole.Out.WriteLineAsync($"node {node.Id} accepts requests at http://{plan.ClientAddress(node.Id)}");
+        await CommandConsole.Out.WriteLineAsync(
+            $"node {node.Id} accepts requests at http://{plan.ClientAddress(node.Id)}", cancellation);
         return ExitCode.Ok.Value;
     }
 

@@ -52,7 +52,7 @@ internal static class DevRemoveCommand
         await cluster.Api.RemoveMemberAsync(node, deadline, cancellation);
         if (asked is null)
         {
-            await CommandConsole.Error.WriteLineAsync($"node {node} leaves");
+            await CommandConsole.Error.WriteLineAsync($"node {node} leaves", cancellation);
         }
 
         await cluster.UntilAsync(
@@ -72,7 +72,8 @@ internal static class DevRemoveCommand
         await CommandConsole.Out.WriteLineAsync(
             await IsDeletedAsync(path, TimeSpan.FromSeconds(left), cancellation)
                 ? $"node {node} has stopped, and its data is deleted"
-                : $"node {node} was removed; when its process has ended, delete its folder {path}");
+                : $"node {node} was removed; when its process has ended, delete its folder {path}",
+            cancellation);
         return ExitCode.Ok.Value;
     }
 

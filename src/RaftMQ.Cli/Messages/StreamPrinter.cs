@@ -47,7 +47,8 @@ internal sealed class StreamPrinter(CommandClient api, string queue, MessageOutp
         {
             await CommandConsole.Error.WriteLineAsync(
                 $"skipped {Plural.Of(page.Skipped, "message")} that the stream no longer has; "
-                + $"continuing at offset {next.Offset}");
+                + $"continuing at offset {next.Offset}",
+                CancellationToken.None);
         }
 
         try

@@ -75,7 +75,7 @@ internal static partial class ServeCommand
         {
             foreach (string warning in await start.CheckAsync(running: null, cancellation))
             {
-                await CommandConsole.Error.WriteLineAsync($"warning: {warning}");
+                await CommandConsole.Error.WriteLineAsync($"warning: {warning}", cancellation);
             }
         }
         catch (Exception refused) when (
@@ -84,7 +84,7 @@ internal static partial class ServeCommand
             throw new CommandFailedException(ExitCode.DataRefused, refused.Message);
         }
 
-        await CommandConsole.Out.WriteLineAsync($"raftmq {ProgramVersion.Number} would start with these settings");
+        await CommandConsole.Out.WriteLineAsync($"raftmq {ProgramVersion.Number} would start with these settings", cancellation);
         return ExitCode.Ok.Value;
     }
 

@@ -91,7 +91,7 @@ internal sealed class OperationTransformer : IOpenApiOperationTransformer
         body.Required = isMessage || FieldRule.FieldsOf(type).Any(field => field.IsRequired);
         if (type.GetCustomAttribute<ExampleAttribute>() is { } example)
         {
-            body.Content![MediaType.Json].Example = JsonNode.Parse(example.Json);
+            ((OpenApiMediaType)body.Content![MediaType.Json]).Example = JsonNode.Parse(example.Json);
         }
 
         if (isMessage)

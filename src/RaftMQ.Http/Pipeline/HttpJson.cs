@@ -10,7 +10,7 @@ internal static partial class HttpJson
     /// </summary>
     public static JsonSerializerOptions Options { get; } = Configure(new JsonSerializerOptions());
 
-    public static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
+    public static JsonTypeInfo<T> TypeOf<T>() => Options.GetTypeInfo<T>();
 
     public static JsonSerializerOptions Configure(JsonSerializerOptions options)
     {

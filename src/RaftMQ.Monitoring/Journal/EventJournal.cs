@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
+using RaftMQ.Node.Scheduling;
 using RaftMQ.Storage;
 
 namespace RaftMQ.Monitoring.Journal;
@@ -73,7 +74,7 @@ public sealed partial class EventJournal
     {
         _isStarted = true;
         new Thread(() => Run(openFolder)) { IsBackground = true, Name = "raftmq-journal" }.Start();
-        return mayHang ? Task.WhenAny(_opened.Task, Task.Delay(Patience, _node.StatusClock)) : _opened.Task;
+        return mayHang ? WaitBrieflyAsync(_opened.Task) : _opened.Task;
     }
 
     /// <summary>Ends the thread, and waits at most a second for that. Call this after the replica has ended.</summary>
@@ -82,7 +83,7 @@ public sealed partial class EventJournal
     {
         _stop = writesRest && _stop != Stop.AtOnce ? Stop.AfterWriting : Stop.AtOnce;
         Wake();
-        return _isStarted ? Task.WhenAny(_ended.Task, Task.Delay(Patience, _node.StatusClock)) : Task.CompletedTask;
+        return _isStarted ? WaitBrieflyAsync(_ended.Task) : Task.CompletedTask;
     }
 
     /// <summary>
@@ -135,6 +136,8 @@ public sealed partial class EventJournal
             turn.Dispose();
         }
     }
+
+    private async Task WaitBrieflyAsync(Task task) => await task.AtMost(Patience, _node.StatusClock);
 
     private void Run(Func<IFileSystem> openFolder)
     {

@@ -54,7 +54,7 @@ internal static class MqttText
                 break;
             }
 
-            result.Append(rune.ToString());
+            result.Append(rune);
         }
 
         return result.ToString();

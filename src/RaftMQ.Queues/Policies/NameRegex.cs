@@ -128,7 +128,8 @@ internal sealed class NameRegex
         return true;
     }
 
-    private static bool Holds(in RegexState state, ReadOnlySpan<byte> name, int position, Span<Bits> ends) => state.Kind switch
+    private static bool Holds(
+        in RegexState state, ReadOnlySpan<byte> name, int position, ReadOnlySpan<Bits> ends) => state.Kind switch
     {
         StateKind.Start => position == 0,
         StateKind.End => position == name.Length,

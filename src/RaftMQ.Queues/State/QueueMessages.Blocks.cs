@@ -177,11 +177,12 @@ internal sealed partial class QueueMessages
     /// </summary>
     private void Unshare(Span<BlockItem> items, Action<ulong> onUnshared)
     {
-        foreach (ref BlockItem item in items)
+        for (int i = 0; i < items.Length; i++)
         {
+            BlockItem item = items[i];
             if (item.Message.IsShared && !host.IsLedger && memory.SharedBodies.IsLast(item.Message))
             {
-                item = item with { Message = item.Message.Unshared() };
+                items[i] = item with { Message = item.Message.Unshared() };
                 onUnshared(item.Position);
             }
         }

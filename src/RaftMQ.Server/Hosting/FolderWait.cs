@@ -21,7 +21,7 @@ internal static partial class FolderWait
                 isLogged = true;
             }
 
-            await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval, TimeProvider.System));
+            await stop.Requested.AtMost(RetryInterval, TimeProvider.System);
         }
     }
 

@@ -155,7 +155,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
                 LogWaiting(logger, folderState, url, problem);
             }
 
-            await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval, TimeProvider.System));
+            await stop.Requested.AtMost(RetryInterval, TimeProvider.System);
         }
 
         return null;

@@ -264,7 +264,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         }
 
         Task left = _listener!.StopAsync(DrainTimeout);
-        await Task.WhenAny(left, Task.Delay(LastRequests, Broker.Clock));
+        await left.AtMost(LastRequests, Broker.Clock);
         return left;
     }
 

@@ -111,7 +111,7 @@ internal static partial class NodeProcess
     {
         while (!ending.IsCompleted && node.Status.Phase is NodePhase.Recovering or NodePhase.Stopping or NodePhase.Stopped)
         {
-            await Task.WhenAny(ending, Task.Delay(RecoveryPollInterval, TimeProvider.System));
+            await ending.AtMost(RecoveryPollInterval, TimeProvider.System);
         }
 
         if (!ending.IsCompleted)
@@ -125,7 +125,7 @@ internal static partial class NodeProcess
     {
         do
         {
-            await Task.WhenAny(stopping, Task.Delay(StopLimit, TimeProvider.System));
+            await stopping.AtMost(StopLimit, TimeProvider.System);
         }
         while (!stopping.IsCompleted && findLoss() is { IsOver: false, RewriteError: null });
 

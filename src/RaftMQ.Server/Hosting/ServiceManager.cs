@@ -20,7 +20,7 @@ internal static class ServiceManager
         long ledAt = TimeProvider.System.GetTimestamp();
         while (!starting.IsCompleted && !ending.IsCompleted && TimeProvider.System.GetElapsedTime(ledAt) < LeaderWait)
         {
-            await Task.WhenAny(starting, ending, Task.Delay(PollInterval, TimeProvider.System));
+            await Task.WhenAny(starting, ending).AtMost(PollInterval, TimeProvider.System);
 
             // A newcomer may receive data for an hour. Its cluster does not rely on it yet.
             ledAt = node.Status is { Leader: not null, Phase: NodePhase.Member } ? TimeProvider.System.GetTimestamp() : ledAt;

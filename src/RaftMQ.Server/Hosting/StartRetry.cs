@@ -39,7 +39,7 @@ internal static partial class StartRetry
                 }
             }
 
-            await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval, TimeProvider.System));
+            await stop.Requested.AtMost(RetryInterval, TimeProvider.System);
         }
     }
 

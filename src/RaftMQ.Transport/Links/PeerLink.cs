@@ -169,8 +169,8 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         {
             // Drain the incoming connection. If the peer's process has exited, the connection ends after the last message. If the
             // peer's machine is unreachable, the connection stays open, so the wait has a timeout.
-            await Task.WhenAny(inbound.Ended.Task, Task.Delay(context.Options.Timeouts.Drain, context.Timeouts.Clock))
-                .ConfigureAwait(false);
+            await inbound.Ended.Task.WaitAsync(context.Options.Timeouts.Drain, context.Timeouts.Clock)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             inbound.Connection.Close("the peer cannot be reached");
             await inbound.Ended.Task.ConfigureAwait(false);
         }

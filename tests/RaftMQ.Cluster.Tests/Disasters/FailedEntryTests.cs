@@ -1,5 +1,4 @@
 using System.Net.Http.Headers;
-using System.Net.Http.Json;
 using System.Text.RegularExpressions;
 
 namespace RaftMQ.Cluster.Tests.Disasters;

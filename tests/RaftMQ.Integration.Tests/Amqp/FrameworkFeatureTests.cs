@@ -1,6 +1,7 @@
 using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
+using RabbitMQ.Client.Exceptions;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
@@ -184,11 +185,9 @@ public sealed class FrameworkFeatureTests
     public async Task A_connection_works_in_its_virtual_host_which_must_exist()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
-        await using (IConnection refused = await cluster.ConnectAsync(virtualHost: "test"))
-        {
-            await TestCluster.EventuallyAsync(() => refused.CloseReason is not null);
-            refused.CloseReason!.ReplyText.ShouldBe("NOT_ALLOWED - vhost test not found");
-        }
+        Exception refused = await Should.ThrowAsync<BrokerUnreachableException>(() => cluster.ConnectAsync(virtualHost: "test"));
+        refused.InnerException.ShouldBeOfType<OperationInterruptedException>()
+            .ShutdownReason!.ReplyText.ShouldBe("NOT_ALLOWED - vhost test not found");
 
         await cluster.CreateHostAsync("test");
         await using IConnection there = await cluster.ConnectAsync(virtualHost: "test");

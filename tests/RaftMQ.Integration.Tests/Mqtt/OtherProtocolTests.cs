@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Threading.Channels;
 using MQTTnet;
 using MQTTnet.Formatter;

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -18,7 +17,7 @@ public sealed record NodeResponse(HttpStatusCode Status, string Body, string? Re
 
     public bool MayHaveHappened => Reason == "outcome-unknown";
 
-    public string? Message => IsDone ? JsonDocument.Parse(Body).RootElement.GetProperty("message").GetString() : null;
+    public string? Message => IsDone ? JsonElement.Parse(Body).GetProperty("message").GetString() : null;
 }
 
 /// <summary>The report of a node about itself.</summary>

@@ -37,7 +37,10 @@ internal sealed class HttpTraffic(Load load, FlowQueue queue, Ledger ledger, IRe
         await Task.WhenAll(Enumerable.Range(0, load.Publishers).Select(client => PublishAsync(client, start)));
 
         // Before the last delivery, a consumer ends only if it fails.
-        await await Task.WhenAny([_allDelivered.Task, Task.Delay(StallTimeout), .. _consumers]);
+        using var stall = new CancellationTokenSource();
+        Task first = await Task.WhenAny([_allDelivered.Task, Task.Delay(StallTimeout, stall.Token), .. _consumers]);
+        await stall.CancelAsync();
+        await first;
         return _allDelivered.Task.IsCompleted
             ? TrafficResult.Of(load, _delivered, start)
             : throw new BenchFailedException($"{ledger.Owed:N0} confirmed messages were not delivered");

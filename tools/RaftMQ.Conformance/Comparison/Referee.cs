@@ -104,7 +104,7 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
                 text += $"program {found.Recording.Name} on {cluster.Name}\n{shown.Describe(withEvents)}\n\n";
             }
 
-            await output.WriteAsync(text);
+            await output.WriteAsync(text, CancellationToken.None);
         });
 
     /// <summary>Prints the shortest programs of each allowed difference, so that a reader can check its predicates.</summary>

@@ -58,7 +58,7 @@ internal static class JsonBody
         try
         {
             new Check(example).RequireObject(json, place, FieldRule.FieldsOf(typeof(T)));
-            return json.Deserialize((JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T)))!;
+            return json.Deserialize(Options.GetTypeInfo<T>())!;
         }
         catch (Exception wrong) when (wrong is JsonException or InvalidOperationException)
         {

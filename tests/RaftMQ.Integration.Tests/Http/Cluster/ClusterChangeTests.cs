@@ -165,7 +165,7 @@ public sealed class ClusterChangeTests
         };
         Reply reply = await service.Get("/v1/cluster");
         reply.Status.ShouldBe(200);
-        JsonElement report = JsonDocument.Parse(reply.Body).RootElement;
+        JsonElement report = JsonElement.Parse(reply.Body);
         report.GetProperty("cluster").GetString()!.Length.ShouldBe(32);
         (
             report.GetProperty("leader").GetInt32(),

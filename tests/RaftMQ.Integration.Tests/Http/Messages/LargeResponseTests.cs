@@ -55,7 +55,7 @@ public sealed class LargeResponseTests
             await service.PutTopic(JsonSerializer.Serialize(new { topic }));
         }
 
-        JsonElement response = JsonDocument.Parse((await service.Get("/topic")).Body).RootElement;
+        JsonElement response = JsonElement.Parse((await service.Get("/topic")).Body);
         response.GetProperty("topics").Deserialize<string[]>().ShouldBe(topics);
     }
 

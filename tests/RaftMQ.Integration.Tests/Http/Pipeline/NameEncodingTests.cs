@@ -145,10 +145,10 @@ public sealed class NameEncodingTests
         (await service.PutMessage($$"""{"topic":"t","message":"{{plain}}"}""")).Status.ShouldBe(200);
         (await service.PutMessage($$"""{"topic":"t","message":{{JsonSerializer.Serialize(escaped)}}}""")).Status.ShouldBe(200);
 
-        JsonDocument.Parse((await service.Get("/message/t")).Body).RootElement.GetProperty("message").GetString().ShouldBe(plain);
-        JsonDocument
+        JsonElement.Parse((await service.Get("/message/t")).Body).GetProperty("message").GetString().ShouldBe(plain);
+        JsonElement
             .Parse((await service.Get("/message/t")).Body)
-            .RootElement.GetProperty("message")
+            .GetProperty("message")
             .GetString()
             .ShouldBe(escaped);
     }

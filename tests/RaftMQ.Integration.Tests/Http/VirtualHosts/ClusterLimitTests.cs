@@ -25,7 +25,7 @@ public sealed class ClusterLimitTests
         Reply changed = await service.Send(HttpMethod.Patch, Path, """{"maxQueues":2}""", cancellation: Cancelled);
 
         changed.Status.ShouldBe(200);
-        JsonElement limits = JsonDocument.Parse(changed.Body).RootElement;
+        JsonElement limits = JsonElement.Parse(changed.Body);
         (limits.GetProperty("maxQueues").GetInt64(), limits.GetProperty("maxMessages").GetInt64()).ShouldBe((2, 5));
         (await service.Get(Path)).Body.ShouldBe(changed.Body);
         (await service.Send(HttpMethod.Put, "/topic", """{"topic":"two"}""", cancellation: Cancelled)).Status.ShouldBe(201);

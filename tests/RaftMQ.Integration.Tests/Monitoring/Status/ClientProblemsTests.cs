@@ -3,7 +3,6 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
-using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Monitoring.Status;

@@ -1,5 +1,4 @@
 using System.IO.Compression;
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Integration.Tests.Mqtt;
