@@ -18,6 +18,9 @@ internal static class WaitRules
     /// <summary>A deployment may stop all workers gracefully for this long.</summary>
     private const int RestartMs = 2 * MinuteMs;
 
+    /// <summary>An offline device rarely collects so many commands.</summary>
+    private const int ServiceBacklog = 100;
+
     /// <summary>From this many attempts on, a failing message is a warning. The presets park it at the same number.</summary>
     private const int TooManyAttempts = 10;
 
@@ -120,6 +123,7 @@ internal static class WaitRules
     {
         Bit = 7,
         Title = "No consumer",
+        Scope = RuleScope.All,
         Event = q => q.Latest(EventKind.ConsumerLeft) ?? q.AnyClient,
         Since = q => q.Latest(EventKind.ConsumerLeft)?.TimeMs ?? q.PublishedDateOfFirst(MessageState.Ready),
         NamesOtherHost = true,
@@ -128,6 +132,8 @@ internal static class WaitRules
         OtherQueue = q => q.WasNeverRead && q.WaitingNamesake?.VirtualHost == q.Name.VirtualHost ? q.WaitingNamesake : null,
         Advice = q => q switch
         {
+            { Role: QueueRole.Session } =>
+                [new("start the client"), new("if it will not come back", $"queue delete {q.Argument}")],
             { Refusal: not null } => [new("correct the client, or the declaration of the queue"), ShowHistory(q)],
             { WasNeverRead: true, WaitingNamesake: not null } =>
                 [new("let the publisher and the consumer use the same queue"), new("to see the messages", $"peek {q.Argument}")],
@@ -321,6 +327,13 @@ internal static class WaitRules
         if (q is not { Counts.Consumers: 0, Queue.IsPaused: false })
         {
             return null;
+        }
+
+        // Devices sleep, or lose their network. But a subscriber that has kept up with a steady flow is a service.
+        if (q.Role != QueueRole.Ordinary)
+        {
+            bool isOfService = q is { Role: not QueueRole.Retained, Counts.Ready: >= ServiceBacklog, HasKeptUp: true };
+            return If(isOfService && q.IsArriving && q.AgeOfFirstMs(MessageState.Ready) >= MaxWaitForConsumerMs(q), Warning);
         }
 
         if (q is { Refusal: not null, HasWaitingConsumer: false, IsForWaiting: false })

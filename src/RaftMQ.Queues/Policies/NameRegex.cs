@@ -128,17 +128,17 @@ internal sealed class NameRegex
         return true;
     }
 
-    private static bool Holds(
-        in RegexState state, ReadOnlySpan<byte> name, int position, ReadOnlySpan<Bits> ends) => state.Kind switch
-    {
-        StateKind.Start => position == 0,
-        StateKind.End => position == name.Length,
-        StateKind.Boundary => IsWord(name, position - 1) != IsWord(name, position),
-        StateKind.NoBoundary => IsWord(name, position - 1) == IsWord(name, position),
-        StateKind.Lookaround => ends[state.Other].Has(position),
-        StateKind.NoLookaround => !ends[state.Other].Has(position),
-        _ => false,
-    };
+    private static bool Holds(in RegexState state, ReadOnlySpan<byte> name, int position, ReadOnlySpan<Bits> ends) =>
+        state.Kind switch
+        {
+            StateKind.Start => position == 0,
+            StateKind.End => position == name.Length,
+            StateKind.Boundary => IsWord(name, position - 1) != IsWord(name, position),
+            StateKind.NoBoundary => IsWord(name, position - 1) == IsWord(name, position),
+            StateKind.Lookaround => ends[state.Other].Has(position),
+            StateKind.NoLookaround => !ends[state.Other].Has(position),
+            _ => false,
+        };
 
     private static bool IsWord(ReadOnlySpan<byte> name, int index) =>
         index >= 0 && index < name.Length && (char.IsAsciiLetterOrDigit((char)name[index]) || name[index] == '_');

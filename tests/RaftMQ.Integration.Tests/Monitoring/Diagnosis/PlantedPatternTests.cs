@@ -1,4 +1,6 @@
 using System.Text.Json;
+using MQTTnet;
+using MQTTnet.Protocol;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Integration.Tests.Embedded;
@@ -239,12 +241,43 @@ public sealed class PlantedPatternTests : MqttScene
         var minibar = new Lazy<Task<MqttDevice>>(() => ConnectAsync("minibar", isClean: true));
         Pattern("mqtt-subscription-minibar");
         _company.Each(async now => await (await minibar.Value).PublishAsync($"{(now < Start ? "" : "/")}minibar/7/sale", "cola"));
+        Pattern("mqtt-subscription-ingest", "no-consumer");
+        Pattern("mqtt-subscription-vehicle");
+        SubscribeUntilStart("ingest", "meters/#");
+        SubscribeUntilStart("vehicle", "commands/9");
+        _company.Each(async now =>
+        {
+            MqttDevice device = await minibar.Value;
+            for (int i = 0; i < 5; i++)
+            {
+                await device.PublishAsync("meters/3", "17");
+                await (now < Start || i + (now % 100) == 0 ? device.PublishAsync("commands/9", "open") : Task.CompletedTask);
+            }
+        });
         Pattern("mqtt-subscription-twins", "shared-client-id");
         _company.Each(async now =>
         {
             foreach (string id in now is < Start or > Start + 90 ? [] : (string[])["twins", "twins", "sleeper"])
             {
                 await (await ConnectAsync(id, isClean: true)).PublishAsync("doors/17", "closed");
+            }
+        });
+    }
+
+    private void SubscribeUntilStart(string id, string filter)
+    {
+        IMqttClient client = new MqttClientFactory().CreateMqttClient();
+        _company.At(0, async () =>
+        {
+            await client.ConnectAsync(new MqttClientOptionsBuilder().WithTcpServer(Broker.MqttUri.Host, Broker.MqttUri.Port)
+                .WithClientId(id).WithCleanStart(false).WithSessionExpiryInterval(86_400).WithNoKeepAlive().Build());
+            await client.SubscribeAsync(filter, MqttQualityOfServiceLevel.AtLeastOnce);
+        });
+        _company.At(Start, async () =>
+        {
+            using (client)
+            {
+                await client.DisconnectAsync(new MqttClientDisconnectOptions { SessionExpiryInterval = 86_400 });
             }
         });
     }
