@@ -88,6 +88,7 @@ public sealed class EarlyDeliveryTests
             await publisher.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
             await publisher.BasicPublishAsync("", "orders", "1"u8.ToArray());
             await publisher.BasicPublishAsync("", "orders", "2"u8.ToArray());
+            await before.CloseAsync();
         }
 
         await (crashes ? Task.CompletedTask : cluster.HostOf(1).Node.StopAsync(handOver: true));

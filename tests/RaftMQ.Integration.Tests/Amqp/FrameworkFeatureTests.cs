@@ -109,6 +109,7 @@ public sealed class FrameworkFeatureTests
             var refused = await Should.ThrowAsync<RabbitMQ.Client.Exceptions.OperationInterruptedException>(
                 () => foreign.BasicConsumeAsync("own", autoAck: true, new AsyncEventingBasicConsumer(foreign)));
             refused.ShutdownReason!.ReplyCode.ShouldBe((ushort)405);
+            await owner.CloseAsync();
         }
 
         await using IChannel later = await other.CreateChannelAsync();

@@ -288,6 +288,7 @@ public sealed class ClosingTests
         await using (IConnection other = await cluster.ConnectAsync())
         {
             await other.CloseAsync();
+            await other.CloseAsync();
         }
 
         await channel.BasicPublishAsync("", "orders", "two"u8.ToArray());
@@ -427,6 +428,7 @@ public sealed class ClosingTests
             pause.SetResult();
             await TestCluster.EventuallyAsync(() => cluster.Node.Refused > 0);
             cluster.Node.IsRefusing = false;
+            await other.CloseAsync();
         }
 
         await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 0);

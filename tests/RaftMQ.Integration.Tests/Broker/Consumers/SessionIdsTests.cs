@@ -34,6 +34,7 @@ public sealed class SessionIdsTests
             (await other.BasicGetAsync("a", autoAck: true)).ShouldNotBeNull();
             ids.Last = uint.MaxValue;
             await other.BasicConsumeAsync("a", autoAck: false, "tag", new AsyncEventingBasicConsumer(other));
+            await young.CloseAsync();
         }
 
         (await channel.QueueDeclarePassiveAsync("mine")).ConsumerCount.ShouldBe(1u);

@@ -69,6 +69,7 @@ public sealed class JournalSessionTests
             await using (IConnection connection = await ConnectAsync(cluster, (uint)random.Next(nodes) + 1, $"c{round}"))
             {
                 await WorkAsync(await connection.CreateChannelAsync(new(true, true)), $"c{round}", random, seen);
+                await connection.CloseAsync();
             }
 
             await (round % 2 == 0 ? cluster.Embedded.Nodes[random.Next(nodes)].RestartAsync() : Task.CompletedTask);
@@ -192,6 +193,8 @@ public sealed class JournalSessionTests
             {
                 await channel.BasicPublishAsync("", name = await channel.QueueDeclareAsync(), new byte[1]);
             }
+
+            await tabs.CloseAsync();
         }
 
         DropResponse drop = (await GetAsync<DropListResponse>(cluster, 1, "drops")).Drops.ShouldHaveSingleItem();

@@ -86,7 +86,7 @@ public sealed class ClientProblemsTests : IAsyncLifetime
         await channel.QueueDeclarePassiveAsync("mails");
 
         string[] found = await ProblemsAsync();
-        found.Length.ShouldBe(problems);
+        found.Length.ShouldBe(problems, string.Join("\n", found));
         found.ShouldAllBe(text => text.StartsWith("full: mails: the full queue has refused 1 message, and bookings"));
     }
 
@@ -105,7 +105,7 @@ public sealed class ClientProblemsTests : IAsyncLifetime
         }
 
         string[] found = await ProblemsAsync();
-        found.Length.ShouldBe(problems);
+        found.Length.ShouldBe(problems, string.Join("\n", found));
         found.ShouldAllBe(text => text.StartsWith("connection-leak: the connections of pool#"));
 
         async Task ConnectManyAsync(int count)
@@ -171,11 +171,17 @@ public sealed class ClientProblemsTests : IAsyncLifetime
         return _connections[^1];
     }
 
-    /// <summary>The problems of clients and queues in a new sample.</summary>
+    /// <summary>The problems of clients and queues in a new sample. Those of the machine depend on other tests.</summary>
     private async Task<string[]> ProblemsAsync(string user = "admin")
     {
         Cluster.Clock.Advance(TimeSpan.FromSeconds(1));
         JsonElement problems = (await _node.As(user).Get("/v1/overview")).Json.GetProperty("problems");
-        return [.. problems.EnumerateArray().Select(each => $"{each.GetProperty("code")}: {each.GetProperty("text")}")];
+        return
+        [
+            .. from each in problems.EnumerateArray()
+            let code = $"{each.GetProperty("code")}"
+            where code is "failing-client" or "connection-leak" || each.GetProperty("queue").GetString() is not null
+            select $"{code}: {each.GetProperty("text")}",
+        ];
     }
 }
