@@ -17,4 +17,7 @@ runs:
         node-version: 26
     - if: inputs.real-nodes == 'true'
       shell: bash
+      run: pipx install 'ruff==0.16.*'
+    - if: inputs.real-nodes == 'true'
+      shell: bash
       run: '"$GITHUB_ACTION_PATH/real-nodes"'
