@@ -20,11 +20,6 @@ updates:
       actions:
         patterns: ["*"]
 
-  - package-ecosystem: docker
-    directory: /deploy/image
-    schedule:
-      interval: monthly
-
   - package-ecosystem: npm
     directories: [/tools/lint-web, /tools/site]
     schedule:

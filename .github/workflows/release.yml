@@ -116,12 +116,25 @@ jobs:
           CONTAINER_USER: ${{ github.actor }}
           CONTAINER_TOKEN: ${{ github.token }}
 
-  # Each kind of package is pushed only if its address is set. A failed push does not stop the next one.
+  # Each kind of package is pushed only if its address is set. The registries trust this workflow by its file name, so no
+  # token is stored.
   registries:
     if: vars.NUGET_URL != '' || vars.NPM_URL != '' || vars.PYTHON_URL != ''
     needs: release
     runs-on: ubuntu-24.04
     timeout-minutes: 30
+    permissions:
+      contents: read
+      id-token: write
+    strategy:
+      fail-fast: false
+      matrix:
+        kind: [nuget, npm, python]
+    env:
+      NUGET_URL: ${{ vars.NUGET_URL }}
+      NPM_URL: ${{ vars.NPM_URL }}
+      PYTHON_URL: ${{ vars.PYTHON_URL }}
+      IS_WANTED: ${{ vars[format('{0}_URL', matrix.kind)] != '' }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -130,20 +143,14 @@ jobs:
       - run: gh release download "$GITHUB_REF_NAME" --dir "$RUNNER_TEMP/release"
         env:
           GH_TOKEN: ${{ github.token }}
-      - if: vars.NUGET_URL != ''
-        run: scripts/publish nuget "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
+      - if: env.IS_WANTED == 'true' && matrix.kind == 'nuget'
+        id: nuget
+        uses: NuGet/login@v1
+        with:
+          user: ${{ vars.NUGET_USER }}
+      - if: env.IS_WANTED == 'true' && matrix.kind == 'python'
+        run: pipx install 'twine>=6.1'
+      - if: env.IS_WANTED == 'true'
+        run: scripts/publish ${{ matrix.kind }} "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
         env:
-          NUGET_URL: ${{ vars.NUGET_URL }}
-          NUGET_TOKEN: ${{ secrets.NUGET_TOKEN }}
-      - if: ${{ !cancelled() && vars.NPM_URL != '' }}
-        run: scripts/publish npm "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
-        env:
-          NPM_URL: ${{ vars.NPM_URL }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-      - if: ${{ !cancelled() && vars.PYTHON_URL != '' }}
-        run: pipx install 'twine==6.*'
-      - if: ${{ !cancelled() && vars.PYTHON_URL != '' }}
-        run: scripts/publish python "$GITHUB_REF_NAME" "$RUNNER_TEMP/release"
-        env:
-          PYTHON_URL: ${{ vars.PYTHON_URL }}
-          PYTHON_TOKEN: ${{ secrets.PYTHON_TOKEN }}
+          NUGET_TOKEN: ${{ steps.nuget.outputs.NUGET_API_KEY }}

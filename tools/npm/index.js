@@ -1,5 +1,5 @@
 // The npm package raftmq. The program is in a second package, which npm chooses by the platform.
-const name = `raftmq-${process.platform}-${process.arch}`;
+const name = `@raftmq/${process.platform}-${process.arch}`;
 const file = process.platform === 'win32' ? 'raftmq.exe' : 'raftmq';
 
 /** The path of the program, for a fixture that starts the broker itself. */
