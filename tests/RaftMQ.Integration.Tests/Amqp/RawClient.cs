@@ -11,12 +11,13 @@ internal static class RawClient
 
     /// <summary>The frames of a client that logs in and opens channel 1.</summary>
     public static FrameWriter WithChannel(
-        ushort heartbeatSeconds = 0, string user = "guest", string password = "guest", string virtualHost = "/")
+        ushort heartbeatSeconds = 0, string user = "guest", string password = "guest", string virtualHost = "/",
+        string? name = null)
     {
         var frames = new FrameWriter();
         frames.Bytes("AMQP"u8);
         frames.Bytes([0, 0, 9, 1]);
-        FieldTable properties = FieldTable.Of([new("product", "test")]);
+        FieldTable properties = FieldTable.Of([name is null ? new("product", "test") : new("connection_name", name)]);
         byte[] login = System.Text.Encoding.UTF8.GetBytes($"\0{user}\0{password}");
         frames.Add(0, AmqpMethod.ConnectionStartOk, properties, "PLAIN", login, "en_US");
         frames.Add(0, AmqpMethod.ConnectionTuneOk, (ushort)0, 131_072u, heartbeatSeconds);

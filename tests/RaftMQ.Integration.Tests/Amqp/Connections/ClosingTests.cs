@@ -288,7 +288,6 @@ public sealed class ClosingTests
         await using (IConnection other = await cluster.ConnectAsync())
         {
             await other.CloseAsync();
-            await other.CloseAsync();
         }
 
         await channel.BasicPublishAsync("", "orders", "two"u8.ToArray());

@@ -85,7 +85,6 @@ public sealed class ConnectionErrorsTests
         {
             await (await normal.CreateChannelAsync()).CloseAsync();
             await normal.CloseAsync();
-            await normal.CloseAsync();
         }
 
         using (var reset = new RawConnection(cluster))

@@ -1,8 +1,10 @@
 using System.Text.Json;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
+using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
+using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Monitoring.Status;
@@ -10,6 +12,7 @@ namespace RaftMQ.Integration.Tests.Monitoring.Status;
 public sealed class ClientProblemsTests : IAsyncLifetime
 {
     private readonly List<IConnection> _connections = [];
+    private readonly List<RawConnection> _pool = [];
     private SecuredService _node = null!;
 
     private TestCluster Cluster => _node.Http.Cluster;
@@ -21,6 +24,7 @@ public sealed class ClientProblemsTests : IAsyncLifetime
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_connections.Select(connection => connection.DisposeAsync().AsTask()));
+        _pool.ForEach(connection => connection.Dispose());
         await _node.DisposeAsync();
     }
 
@@ -112,7 +116,11 @@ public sealed class ClientProblemsTests : IAsyncLifetime
         {
             for (int i = 0; i < count; i++)
             {
-                await ConnectAsync($"pool#{_connections.Count}");
+                // A stock client has heartbeats, which it would miss when the clock jumps.
+                _pool.Add(new RawConnection(Cluster));
+                await _pool[^1].SendAsync(
+                    RawClient.WithChannel(user: "admin", password: SecuredService.Password, name: $"pool#{_pool.Count}").Written);
+                await _pool[^1].ReadAsync(AmqpMethod.ChannelOpenOk);
             }
         }
     }
@@ -171,17 +179,11 @@ public sealed class ClientProblemsTests : IAsyncLifetime
         return _connections[^1];
     }
 
-    /// <summary>The problems of clients and queues in a new sample. Those of the machine depend on other tests.</summary>
+    /// <summary>The problems of clients and queues in a new sample.</summary>
     private async Task<string[]> ProblemsAsync(string user = "admin")
     {
         Cluster.Clock.Advance(TimeSpan.FromSeconds(1));
         JsonElement problems = (await _node.As(user).Get("/v1/overview")).Json.GetProperty("problems");
-        return
-        [
-            .. from each in problems.EnumerateArray()
-            let code = $"{each.GetProperty("code")}"
-            where code is "failing-client" or "connection-leak" || each.GetProperty("queue").GetString() is not null
-            select $"{code}: {each.GetProperty("text")}",
-        ];
+        return [.. problems.EnumerateArray().Select(each => $"{each.GetProperty("code")}: {each.GetProperty("text")}")];
     }
 }
