@@ -12,7 +12,7 @@
 "": [global, enabled, parentValues, nameOverride, fullnameOverride, image, replicaCount, join, auth, loadDefinition, virtualHosts,
   tls, metrics, backup, proxyProtocol, settings, service, persistence, resources, oneNodePerMachine, topologySpreadConstraints,
   affinity, serviceAccount, podSecurityContext, podLabels, podAnnotations, priorityClassName, nodeSelector, tolerations, env,
-  volumes, volumeMounts, mqtt]
+  volumes, volumeMounts, mqtt, stopWaitSeconds]
 image.: [repository, tag, pullSecrets]
 auth.: [username, password, existingPasswordSecret, existingSecretPasswordKey]
 metrics.: [enabled, serviceMonitor, prometheusRule]
