@@ -68,13 +68,14 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
 
     public static IReadOnlyList<AllowedDifference> OfAmqp10 { get; } =
     [
+        Undone("a prefetch that is given back", "stronger: a message that nobody has seen has not failed", UndoPrefetch),
         Undone("`delivery-count`", "one count of failures serves all protocols and queues", UndoCounts),
         Undone("notes", "stronger: every queue keeps them, with their types", UndoNotes),
         Undone("`x-group-id`", "only adds a header", UndoGroupHeader),
         Undone("the footer for a reader of 0-9-1", "it is stored beside the body", UndoFooter),
         Undone("`ttl` of a dead letter", "stronger: it does not expire again", UndoExpiration),
         Undone("the error for a full queue", "as in RabbitMQ 4.3", UndoFullQueue),
-        Undone("the outcome before a detach", "stronger: the client learns the reason", UndoRejectionBeforeDetach) with
+        Undone("an invalid message", "stronger: the client learns the reason, and keeps its link", UndoRejection) with
         {
             Predicates = [ReleasesNothingBeforeDetach],
         },
@@ -85,6 +86,9 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         {
             EndsProgram = false,
         },
+        new("`undeliverable-here` for an expired message", "Qpid JMS reports an expiry in this way", ExpiresUndeliverable),
+        new("the delivery limit of a prefetch", "stronger: no unseen message is given up", KeepsPrefetchBelowLimit),
+        new("a message without a priority", "the standard's default", RanksDefaultPriority),
         new("a receiver without a source", "Qpid JMS expects this condition", FindsNoSource) { EndsProgram = false },
         new("a sender to a deleted queue", "its next message detaches it", KeepsSender),
     ];

@@ -62,13 +62,34 @@ internal static class Amqp10Causes
             ? ours.With(ours.Fields.Without("condition", "info"))
             : ours);
 
-    /// <summary>Both brokers detach the link with one condition. RabbitMQ gives the message no outcome, or releases it.</summary>
-    public static IEnumerable<Method> UndoRejectionBeforeDetach(Difference difference, History history) =>
+    /// <summary>RabbitMQ detaches the link with our condition. It gives the message no outcome, or releases it.</summary>
+    public static IEnumerable<Method> UndoRejection(Difference difference, History history) =>
         difference.Actual.SelectMany(ours => ours.Name == Method.Outcome && ours.Fields.Text("outcome") == "rejected"
-            && difference.Expected.Any(theirs => theirs.Name == "link.detach" && theirs.ConsumerTag == ours.ConsumerTag
-                && theirs.Fields.Text("condition") == ours.Fields.Text("condition"))
-            ? difference.Expected.Where(theirs => theirs.Fields.Text("outcome") == "released" && theirs.Body == ours.Body)
+            && difference.Expected.FirstOrDefault(theirs => theirs.Name == "link.detach" && theirs.ConsumerTag == ours.ConsumerTag
+                && theirs.Fields.Text("condition") == ours.Fields.Text("condition")) is { } detach
+            ? difference.Missing.Where(
+                theirs => theirs == detach || (theirs.Fields.Text("outcome") == "released" && theirs.Body == ours.Body))
             : [ours]);
+
+    public static IEnumerable<Method> UndoPrefetch(Difference difference, History history) => UndoInDeliveries(difference,
+        (theirs, ours) => theirs.Headers.Integer(QuorumCount) - ours.Headers.Integer(QuorumCount) is > 0 and var fewer
+            && fewer <= GivingBack(difference.Recording.Steps)
+            ? TakeHeaders(Take(ours, theirs, Count), theirs, QuorumCount) : ours);
+
+    public static bool KeepsPrefetchBelowLimit(Difference difference, History history) =>
+        difference.IsOnlyInMessages && history.AnyQueueHas("delivery-limit") && difference.Step.IsOfSession
+        && GivingBack(difference.Recording.Steps) > GivingBack([.. difference.Recording.Steps.SkipLast(1)]);
+
+    /// <summary>The tool's client, like others, omits a priority of 4.</summary>
+    public static bool RanksDefaultPriority(Difference difference, History history) =>
+        difference.IsOnlyInMessages && history.AnyQueueHas("max-priority")
+        && difference.Recording.Steps.Any(step => step is { Name: Method.Publish, IsOfSession: true }
+            && (!step.Fields.ContainsKey("priority") || step.Fields.Integer("priority") == 4));
+
+    public static bool ExpiresUndeliverable(Difference difference, History history) =>
+        difference.IsOnlyInMessages && history.Queues.Any(history.HasShortTime)
+        && difference.Recording.Steps.Any(step => step.Fields.Flag("undeliverable"))
+        && (difference.OtherCounts.Count > 0 || difference.IsInDeadLetters);
 
     public static bool ReleasesNothingBeforeDetach(Difference difference, History history) => difference.Extra.Count == 0
         && difference.Missing.All(theirs => theirs.Fields.Text("outcome") == "released" && difference.Actual.Any(ours =>
@@ -133,6 +154,15 @@ internal static class Amqp10Causes
             && difference.Missing.FirstOrDefault(each => each.Name == ours.Name) is { } theirs
             && theirs.Fields.Integer(count) < ours.Fields.Integer(count) ? Take(ours, theirs, count) : ours;
     });
+
+    /// <summary>The steps that may return messages without a failure: ends of links, and releases after a stop.</summary>
+    private static int GivingBack(IReadOnlyList<Method> steps) =>
+        steps.Count(step => step.IsOfSession && step.Name is "link.detach" or "session.end" or "connection.close")
+        + steps.SkipWhile(step => !StopsLink(step))
+            .Count(step => step.Name == "link.settle" && step.Fields.Text("outcome") is "released" or "modified");
+
+    private static bool StopsLink(Method step) =>
+        step.Name == "link.flow" && (step.Fields.Flag("drain") || step.Fields.Integer("credit") == 0);
 
     /// <summary>A reader of AMQP 0-9-1 gets a value with its encoding, and perhaps with the footer.</summary>
     private static bool IsSameMessage(string first, string second) => NameIn(first) == NameIn(second);
