@@ -60,7 +60,7 @@ internal static class MixedState
     {
         long next = (await SendAsync(node, HttpMethod.Get, "queues/log?")).As<QueueResponse>().NextOffset!.Value;
         next.ShouldBeGreaterThan(1L << 40);
-        (await DescribeAsync(node)).Replace($"{next}", "4", StringComparison.Ordinal).ShouldBe(created);
+        Assert.Equal(created, (await DescribeAsync(node)).Replace($"{next}", "4", StringComparison.Ordinal));
     }
 
     /// <summary>Repeats the publish, which changes nothing if its key is known, and reads everything.</summary>
@@ -78,6 +78,9 @@ internal static class MixedState
         string counts = string.Concat(Regex.Matches(views, "\"(unacked|acked)\":\\d+,"));
         views = counts + Regex.Replace(views, "\"(held|accepted|unacked|acked)\":\\d+,", "")
             .Replace("\"maxParked\":10000", "\"maxParked\":null", StringComparison.Ordinal);
+
+        // Release 0.3.0 does not show where a dead letter was published.
+        views = Regex.Replace(views, "(\"firstMs\":\\d+),\"exchange\":\"[^\"]*\",\"routingKey\":\"[^\"]*\"", "$1");
 
         // The traffic of an exchange is counted by each node, and is not part of the state.
         return Regex.Replace(views, "\"(counts|rates)\":{[^}]*},", "") + string.Concat(hashed)

@@ -12,7 +12,7 @@ namespace RaftMQ.Integration.Tests.Http.Pipeline;
 public sealed class RouteCostTests
 {
     private const int Others = 8_000;
-    private const int Attempts = 50;
+    private const int Attempts = 2_000;
 
     private static readonly string[] VisitAll =
     [
@@ -33,7 +33,7 @@ public sealed class RouteCostTests
     {
         Dictionary<string, Cost> alone = await MeasureAsync(others: 0, (_, _, attempt) => attempt == 2);
 
-        // The node also works in the background. So a request is repeated until it has once been cheap.
+        // The node also works in the background, as on a snapshot. So a request is repeated until it has once been cheap.
         Dictionary<string, Cost> beside =
             await MeasureAsync(Others, (route, cost, attempt) => IsCheap(route, cost) || attempt == Attempts);
 
