@@ -61,6 +61,9 @@ internal abstract class Connection
     /// <inheritdoc cref="SimulatedSocket.IsSending"/>
     public bool IsSending => _socket.IsSending;
 
+    /// <inheritdoc cref="SimulatedSocket.HasDroppedBytes"/>
+    public bool HasDroppedBytes => _socket.HasDroppedBytes;
+
     /// <summary>The interval of heartbeats; 0 for none.</summary>
     public int HeartbeatSeconds { get; protected set; }
 

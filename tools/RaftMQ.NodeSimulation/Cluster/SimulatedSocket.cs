@@ -51,6 +51,9 @@ internal sealed class SimulatedSocket : DefaultConnectionContext
     /// <summary>Whether bytes of the client are still on their way to the node.</summary>
     public bool IsSending => _isSending && !_isClosed;
 
+    /// <summary>Whether the client has closed a full socket, so that its last bytes have never reached the node.</summary>
+    public bool HasDroppedBytes { get; private set; }
+
     public void Send(ReadOnlySpan<byte> bytes)
     {
         _unsent.Write(bytes);
@@ -126,6 +129,7 @@ internal sealed class SimulatedSocket : DefaultConnectionContext
 
                 if (!flushed.IsCompleted)
                 {
+                    HasDroppedBytes = sent < _unsent.WrittenCount;
                     End(null);
                 }
             }

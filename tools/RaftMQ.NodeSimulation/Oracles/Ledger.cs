@@ -223,13 +223,28 @@ internal sealed class Ledger(World world)
     public void OnTimeout(IEnumerable<ClientConsumer> consumers, Connection connection, bool isTransacted)
     {
         world.Situations.Count(isTransacted ? Situation.TransactionTimedOut : Situation.ConsumerTimedOut);
-        long? overdueMs = consumers.Max(consumer => consumer.Deliveries.Max(
-            delivery => Math.Min(delivery.SettledAtMs, world.NowMs) - delivery.AtMs - consumer.Queue.ConsumerTimeoutMs));
+        long? overdueMs = consumers.Max(consumer => LongestAsOldestMs(consumer) - consumer.Queue.ConsumerTimeoutMs);
         bool isLate = overdueMs > -TimeoutSlackMs;
-        bool isPrompt = overdueMs < TimeoutCheckMs + TimeoutSlackMs || connection.MayBeDelayed;
+
+        // One check notices that a message has become the oldest, and another that its time is over.
+        bool isPrompt = overdueMs < (2 * TimeoutCheckMs) + TimeoutSlackMs || connection.MayBeDelayed;
         world.Require(isPrompt, Rule.ConsumerTimeout, "a hung consumer times out too late", connection);
         bool mayBeLate = connection.HasStalled || connection.IsSilent || connection.MayBeSentAway;
         world.Require(isLate || mayBeLate, Rule.ConsumerTimeout, "a consumer that settles in time has timed out", connection);
+    }
+
+    /// <summary>The longest time for which one message was the oldest unsettled one of a consumer.</summary>
+    private long LongestAsOldestMs(ClientConsumer consumer)
+    {
+        (long longestMs, long earlierSettledMs) = (0, 0);
+        foreach (SeenDelivery delivery in consumer.Deliveries)
+        {
+            long untilMs = Math.Min(delivery.SettledAtMs, world.NowMs);
+            longestMs = Math.Max(longestMs, untilMs - Math.Max(delivery.AtMs, earlierSettledMs));
+            earlierSettledMs = Math.Max(earlierSettledMs, untilMs);
+        }
+
+        return longestMs;
     }
 
     private void OnStreamDelivery(ClientConsumer reader, SentMessage message, long? offset)

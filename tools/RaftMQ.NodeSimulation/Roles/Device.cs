@@ -70,7 +70,8 @@ internal sealed class Device(World world, string id) : Actor(world)
             {
                 World.Require(will.Deliveries.Count > 0, Rule.MqttSession, "a will is not published", (connection, will));
             }
-            else if (!World.HasHadFault && !connection.MayBeSentAway && (connection == _connection || IsAlwaysRead))
+            else if (!World.HasHadFault && connection is { MayBeSentAway: false, HasDroppedBytes: false }
+                && (connection == _connection || IsAlwaysRead))
             {
                 World.Require(will.Deliveries.Count == 0, Rule.MqttSession, "a will follows DISCONNECT", (connection, will));
             }
