@@ -50,7 +50,7 @@ public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualH
     /// Whether a broker or a library has probably made up a name, as for a reply queue: <c>amq.gen-…</c>, <c>spring.gen-…</c>, or
     /// a name with a UUID, whose last part has twelve hexadecimal digits.
     /// </summary>
-    internal static bool LooksGenerated(ReadOnlySpan<byte> name)
+    public static bool LooksGenerated(ReadOnlySpan<byte> name)
     {
         int digits = 0;
         for (int i = 0; i < name.Length && digits < 12; i++)

@@ -97,14 +97,15 @@ public sealed partial class ClientErrors
 
     /// <summary>
     /// What makes errors equal, on one node and across nodes. Each host that guesses a password has a group, and so do the
-    /// consumers of each queue.
+    /// consumers of each queue, unless its name is new at each connection.
     /// </summary>
     internal static ClientErrorReport KeyOf(ClientErrorReport error) => new(
         error.Kind, error.Protocol, error.Text, error.Code, error.User, error.Vhost, error.Routine,
         Address: error.Kind == ClientErrorReport.LoginRefused && IPEndPoint.TryParse(error.Address, out IPEndPoint? client)
             ? $"{new Credentials(client.Address).Address}" : "")
     {
-        Queue = error.WasConsuming == true ? error.Queue : null,
+        Queue = error is { WasConsuming: true, Queue: { } queue } && !QueueName.LooksGenerated(Encoding.UTF8.GetBytes(queue))
+            ? queue : null,
     };
 
     [LoggerMessage(

@@ -117,11 +117,11 @@ internal readonly struct Facts
         Latest(EventKind.ConsumerLeft) is { What.Cause: EventCause.ConnectionBroke or EventCause.NodeLost } left ? left : null;
 
     /// <summary>The error with which the broker keeps refusing the clients of the queue; null for none.</summary>
-    public ClientErrorReport? Refusal => Moment.ErrorOf(Name, isLoss: false) is { Count: >= ManyRefusals } error
-        && (error.LastMs - error.FirstMs) / error.Count < QueueActivity.WindowMs ? error : null;
+    public ClientErrorReport? Refusal => RepeatedError(error => error.WasConsuming == true)
+        ?? RepeatedError(error => error is { WasConsuming: null, Kind: not ClientErrorReport.PublishLost });
 
     /// <summary>The recent messages that the queue has refused, and whose publishers were not told; null for none.</summary>
-    public ClientErrorReport? LostPublishes => Moment.ErrorOf(Name, isLoss: true);
+    public ClientErrorReport? LostPublishes => Moment.ErrorOf(Name, error => error.Kind == ClientErrorReport.PublishLost);
 
     public bool WasNeverRead => !Queue.HadConsumer && Counts.Counters.Accepted == 0;
 
@@ -361,4 +361,8 @@ internal readonly struct Facts
     }
 
     private bool IsLately(long timeMs) => timeMs > 0 && NowMs - timeMs < LatelyMs;
+
+    private ClientErrorReport? RepeatedError(Func<ClientErrorReport, bool> counts) =>
+        Moment.ErrorOf(Name, counts) is { Count: >= ManyRefusals } error
+        && (error.LastMs - error.FirstMs) / error.Count < QueueActivity.WindowMs ? error : null;
 }

@@ -58,8 +58,7 @@ internal sealed class Observation(
     public ExchangeView ViewOf(QueueName exchange) => engine.ViewOf(exchange.VirtualHost, new(exchange.Utf8));
 
     /// <summary>The latest error of a client of a queue, with the number of all recent ones; null for none.</summary>
-    /// <param name="isLoss">Whether to look at the lost publishes, or at all other errors.</param>
-    public ClientErrorReport? ErrorOf(QueueName queue, bool isLoss)
+    public ClientErrorReport? ErrorOf(QueueName queue, Func<ClientErrorReport, bool> counts)
     {
         _refusals ??= findRefusals();
         if (!_refusals.Contains(queue))
@@ -67,7 +66,7 @@ internal sealed class Observation(
             return null;
         }
 
-        ClientErrorReport[] errors = [.. _refusals[queue].Where(each => each.Kind == ClientErrorReport.PublishLost == isLoss)];
+        ClientErrorReport[] errors = [.. _refusals[queue].Where(counts)];
         return errors is [] ? null : errors.MaxBy(each => each.LastMs)! with { Count = errors.Sum(each => each.Count) };
     }
 

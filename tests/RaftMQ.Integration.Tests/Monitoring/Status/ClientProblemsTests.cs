@@ -125,6 +125,20 @@ public sealed class ClientProblemsTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData("amq.gen-", 1)]
+    [InlineData("jobs-", 0)]
+    public async Task The_consumers_of_several_queues_are_one_client_only_if_the_names_are_generated(string prefix, int problems)
+    {
+        for (int i = 0; i < 8; i++)
+        {
+            Cluster.Clock.Advance(TimeSpan.FromSeconds(10));
+            Errors.Record(new(ClientErrorReport.ChannelClosed, "amqp", "tag", 406) { Queue = prefix + i, WasConsuming = true });
+        }
+
+        (await ProblemsAsync()).Length.ShouldBe(problems);
+    }
+
     [Fact]
     public async Task Errors_before_a_long_pause_do_not_count()
     {
@@ -159,6 +173,9 @@ public sealed class ClientProblemsTests : IAsyncLifetime
             Errors.Record(
                 error with { Queue = queue, WasConsuming = wasConsuming }, Cluster.BrokerOf(1).Clients.All[0].VirtualHost);
         }
+
+        var ofPublisher = new ClientErrorReport(ClientErrorReport.ChannelClosed, "amqp", "inequivalent arg") { Queue = "images" };
+        Errors.Record(ofPublisher, Cluster.BrokerOf(1).Clients.All[0].VirtualHost);
 
         (await ProblemsAsync()).Any(text => !text.StartsWith("no-consumer", StringComparison.Ordinal)
             && text.Contains("was disconnected 3 times with missed heartbeats", StringComparison.Ordinal)).ShouldBe(namesIt);
