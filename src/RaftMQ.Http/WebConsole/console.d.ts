@@ -28,6 +28,8 @@ interface Action<Fields extends readonly Field[], Answer, Now, Result> {
     removesAll?: boolean;
     /** Returns the requests that would put the present settings back. Undo sends them before it restores dropped messages. */
     reverse?: (request: ApiRequest) => Promise<ApiRequest[]>;
+    /** Whether the change may erase entries of the trash. The notice then counts them. */
+    mayErase?: boolean;
     /** False hides the button, because the node would refuse the user. */
     isAllowed?: boolean;
     /** What the user must type to confirm a loss. */

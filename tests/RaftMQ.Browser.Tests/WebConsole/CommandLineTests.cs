@@ -59,8 +59,8 @@ public sealed class CommandLineTests(Chromium chromium, SharedCluster shared)
         await Eventually.TrueAsync(() => !client.IsOpen, () => "the connection is still open");
 
         await tab.GoAsync("limits");
-        await RunAsync("Change maxBindings", ("Bindings", $"{1_000 + program.Length}"));
-        (await cluster.NumberAsync("/v1/cluster/limits", "maxBindings")).ShouldBe(1_000 + program.Length);
+        await RunAsync("Change maxBindings", ("Bindings", $"{100_000 + program.Length}"));
+        (await cluster.NumberAsync("/v1/cluster/limits", "maxBindings")).ShouldBe(100_000 + program.Length);
 
         await tab.GoAsync("users");
         await RunAsync("Add user", ("Name", program), ("Role", "monitor"));

@@ -18,6 +18,9 @@ public sealed class MqttTests(Chromium chromium, SharedCluster shared)
         await sensor.PublishAsync("home/hall/heat", "21", retains: true);
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1));
 
+        // With the queues of other tests, the map may be so large that it begins with only its faults.
+        await Expect(tab.Page.Locator(".map .box").First).ToBeVisibleAsync();
+        await tab.Button("Only faults").EvaluateAsync("button => button.ariaPressed === 'true' && button.click()");
         await Expect(tab.Page.Locator(".box", new() { HasText = "MQTT sessions" })).ToContainTextAsync("2 sessions");
         await tab.ShouldLookRightAsync("mqtt-map");
         await tab.GoAsync("connections");

@@ -26,8 +26,11 @@ const queueCommand = (verb, name, options) => raftmq(`queue ${verb}`, [name], { 
 async function reverseOverrides(queue, changed) {
     const { data } = await attempt(inHost('GET /v1/queues/{queue}', { queue }));
     const added = data ? changed.filter(id => !(id in (data.overrides ?? {}))) : [];
+    const former = Object.entries(data?.overrides ?? {}).filter(([id]) => changed.includes(id));
+    /** @type {Api.QueueSettingValues} */
+    const values = Object.fromEntries(former);
     return [
-        ...(data?.overrides ? [inHost('PATCH /v1/queues/{queue}', { queue }, data.overrides)] : []),
+        ...(former.length > 0 ? [inHost('PATCH /v1/queues/{queue}', { queue }, values)] : []),
         ...(added.length > 0 ? [inHost('DELETE /v1/queues/{queue}/overrides', { queue, settings: added.join(',') })] : []),
     ];
 }
@@ -87,7 +90,7 @@ export const removeOverride = (queue, { id, label }) =>
             + 'waiting messages can be removed.',
         takesKey: true,
         request: () => inHost('DELETE /v1/queues/{queue}/overrides', { queue, settings: id }),
-        reverse: () => reverseOverrides(queue, []),
+        reverse: () => reverseOverrides(queue, [id]),
         command: () => raftmq('queue unset', [queue, id.replace(/[A-Z]/g, '-$&').toLowerCase()], hostOption()),
         done: () => `Changed ${queue}.`,
     });

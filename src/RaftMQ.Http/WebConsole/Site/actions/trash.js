@@ -44,9 +44,9 @@ const DROPPING_MS = 300;
 /**
  * The response to a change of a setting does not say what it has dropped, but the trash does. Call this before the change, and
  * the returned function after it.
- * @param {ApiRequest[]} reversal @returns {Promise<() => Promise<Maybe<Notice>>>}
+ * @param {ApiRequest[]} reversal @param {boolean} [mayErase] @returns {Promise<() => Promise<Maybe<Notice>>>}
  */
-export async function watchDrops(reversal) {
+export async function watchDrops(reversal, mayErase) {
     const request = inHost('GET /v1/trash', { limit: 1_000 });
     const { data: before } = await attempt(request);
     return async () => {
@@ -62,7 +62,7 @@ export async function watchDrops(reversal) {
         }
 
         const left = new Set(after?.entries.filter(({ kept }) => kept).map(({ id }) => id));
-        const gone = after ? (before?.entries ?? []).filter(({ id, kept }) => kept && !left.has(id)) : [];
+        const gone = after && mayErase ? (before?.entries ?? []).filter(({ id, kept }) => kept && !left.has(id)) : [];
         const erased = gone.reduce((sum, { messages }) => sum + messages, 0);
         return erased > 0 ? { notice: `This has erased ${count(erased, 'message')} from the trash.` } : null;
     };

@@ -42,7 +42,7 @@ export function closeAction() {
  * `submit` sends the request. `mayBeDone` says that the outcome of an attempt is unknown.
  * @param {AnyAction} action @param {ApiRequest} request
  * @param {{values: {}, now: unknown, vhost: IfAny<string>, preview: import('../components/preview.js').PreviewState,
- *     watchDrops: (reversal: ApiRequest[]) => Promise<() => Promise<Maybe<Notice>>>}} dialog
+ *     watchDrops: (reversal: ApiRequest[], mayErase?: boolean) => Promise<() => Promise<Maybe<Notice>>>}} dialog
  */
 export function useSubmission(action, request, { values, now, vhost, preview, watchDrops }) {
     const [state, setState] = useState(/** @type {Submission} */ ({}));
@@ -66,7 +66,7 @@ export function useSubmission(action, request, { values, now, vhost, preview, wa
             }
 
             const mayDrop = effect.mayDrop && !action.removesAll;
-            const findDrops = mayDrop ? await watchDrops((await action.reverse?.(sent)) ?? []) : null;
+            const findDrops = mayDrop ? await watchDrops((await action.reverse?.(sent)) ?? [], action.mayErase) : null;
             const answer = await (action.send ? action.send(sent, values) : send(sent));
             const result = required(action.done)(answer, values, now);
             finish(action, typeof result === 'string' ? { notice: result } : result, { vhost, drops: await findDrops?.() });

@@ -79,6 +79,7 @@ const change = ({ name, limit }) =>
         verb: 'Save',
         text: EFFECT,
         previews: true,
+        mayErase: true,
         fields: [
             {
                 id: /** @type {ClusterLimit} */ (name),
@@ -152,6 +153,7 @@ function TenantLimits({ kind, back, get, patch }) {
             title: `Change ${name} of ${tenant}`,
             verb: 'Save',
             previews: true,
+            mayErase: true,
             text: EFFECT,
             fields: [{ id: 'value', label: 'Allowed', kind: kindOf(name), value: limit, placeholder: 'unlimited', isWide: true }],
             request: ({ value = null }) => patch({ [name]: value }),
