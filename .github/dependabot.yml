@@ -8,9 +8,8 @@ updates:
       nuget:
         update-types: [minor, patch]
     ignore:
-      # Version 9 has another licence.
+      # Version 9 has another licence, and the restore of 8.5.13 has taken its abstractions. Update by hand.
       - dependency-name: MassTransit*
-        update-types: ["version-update:semver-major"]
 
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/setup]
