@@ -12,8 +12,8 @@ public sealed class NodeSimulationRunner
     /// <summary>The traffic also ends after this time, because all clients may be blocked.</summary>
     private const long LongestTrafficMs = 20_000;
 
-    /// <summary>Longer than a lease, a consumer timeout, the timeout of heartbeats, and the backoff of a client.</summary>
-    private const long IdleMs = 6_000;
+    /// <summary>Longer than a lease, a consumer timeout, the timeout of heartbeats (up to 6 s), and the backoff of a client.</summary>
+    private const long IdleMs = 6_500;
 
     private const long LongestRunMs = 600_000;
 
