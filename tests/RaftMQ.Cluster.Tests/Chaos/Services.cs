@@ -67,7 +67,7 @@ internal sealed class Services(TestBed testBed) : IDisposable
     }
 
     /// <summary>Breaks the connections of all services at once.</summary>
-    public Task DisconnectAllAsync() => Task.WhenAll(_consuming.Values.Select(connection => connection.AbortAsync()));
+    public Task DisconnectAllAsync() => Task.WhenAll(_consuming.Values.Select(connection => connection.BreakAsync()));
 
     public Task UntilAllConsumeAsync() => Eventually.TrueAsync(
         () => _consuming.Values.Count(connection => connection.IsOpen) == Count,

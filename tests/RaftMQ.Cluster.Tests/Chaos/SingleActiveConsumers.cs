@@ -64,7 +64,7 @@ internal sealed class SingleActiveConsumers : IAsyncDisposable
             {
                 if (Active is { Connection.IsOpen: true } active && active.Node != node)
                 {
-                    await active.Connection.AbortAsync();
+                    await active.Connection.BreakAsync();
                 }
 
                 return Active is { Connection.IsOpen: true } now && now.Node == node;
