@@ -12,7 +12,7 @@ public sealed class NodeSimulationRunner
     /// <summary>The traffic also ends after this time, because all clients may be blocked.</summary>
     private const long LongestTrafficMs = 20_000;
 
-    /// <summary>Longer than a lease, a consumer timeout, the timeout of heartbeats (up to 6 s), and the backoff of a client.</summary>
+    /// <summary>Longer than a lease, a consumer timeout, missed heartbeats (6 s), and the backoff of a client.</summary>
     private const long IdleMs = 6_500;
 
     private const long LongestRunMs = 600_000;
