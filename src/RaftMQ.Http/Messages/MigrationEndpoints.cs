@@ -6,10 +6,10 @@ internal static class MigrationEndpoints
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Migration").InVirtualHost().Requires(Requirement.Admin);
-        api.MapGet("/v1/migration/{queue}/export", ExportMessagesAsync).AndHead();
+        api.MapGet("/v1/migration/{queue}/export", ExportMessagesAsync).AndHead().Produces<ExportResponse>();
         api.MapPost("/v1/migration/{queue}/import", ImportMessagesAsync);
         api.MapPost("/v1/migration/{queue}/remove", RemoveExportedAsync).Essential();
-        api.MapPost("/v1/migration/{queue}/lease", LeaseExportAsync).Essential();
+        api.MapPost("/v1/migration/{queue}/lease", LeaseExportAsync).Essential().Produces<ExportResponse>();
         api.MapPost("/v1/migration/{queue}/renew", RenewExportAsync).Essential();
         api.MapGet("/v1/migration/{queue}/session", ExportSessionAsync).AndHead();
         api.MapPost("/v1/migration/{queue}/import-session", ImportSessionAsync);
@@ -22,21 +22,25 @@ internal static class MigrationEndpoints
     /// <param name="exchange">Whether the name is that of a delayed exchange.</param>
     /// <param name="fromOffset">For a stream: the offset of the first message.</param>
     /// <param name="after">Continue the list: the value of "next" in the previous response.</param>
-    internal static async Task<Ok<ExportResponse>> ExportMessagesAsync(
-        BrokerSession session, string queue, [AllowedValues("delayed", "parked", "ready")] string state = "delayed",
-        bool exchange = false, [Range(0d, StreamPosition.MaxOffset)] long fromOffset = 0, string? after = null)
+    internal static async Task ExportMessagesAsync(
+        HttpContext context, BrokerSession session, string queue,
+        [AllowedValues("delayed", "parked", "ready")] string state = "delayed", bool exchange = false,
+        [Range(0d, StreamPosition.MaxOffset)] long fromOffset = 0, string? after = null)
     {
         ExportedPage page = await session.Migration.ExportAsync(
             NameOf(session, queue, exchange), Enum.Parse<MessageState>(state, ignoreCase: true),
             BrowseEndpoints.ParseCursor(after), fromOffset);
-        return TypedResults.Ok(ResponseOf(page));
+        await ExportWriter.SendAsync(context, page);
     }
 
     /// <summary>Keep the next ready messages from the consumers, and read them for another cluster.</summary>
-    internal static async Task<Ok<ExportResponse>> LeaseExportAsync(
-        BrokerSession session, string queue, JsonBody<LeaseExportRequest> body) =>
-        TypedResults.Ok(ResponseOf(await session.Migration.LeaseAsync(
-            session.QueueNamed(queue), body.Value.MaxMessages, body.Value.MaxBodyBytes, body.Value.LeaseMs)));
+    internal static async Task LeaseExportAsync(
+        HttpContext context, BrokerSession session, string queue, JsonBody<LeaseExportRequest> body)
+    {
+        ExportedPage page = await session.Migration.LeaseAsync(
+            session.QueueNamed(queue), body.Value.MaxMessages, body.Value.MaxBodyBytes, body.Value.LeaseMs);
+        await ExportWriter.SendAsync(context, page);
+    }
 
     /// <summary>Extend or end the lease of exported messages.</summary>
     internal static async Task<Ok<MigratedResponse>> RenewExportAsync(
@@ -116,13 +120,6 @@ internal static class MigrationEndpoints
             session.QueueNamed(queue), version, HandlesOf(body.Value.Handles), body.Value.Delete, key.Text);
         return TypedResults.Ok(new MigratedSessionResponse(isDeleted, messages));
     }
-
-    private static ExportResponse ResponseOf(ExportedPage page) => new(
-        [.. page.Messages.Select(each => new ExportedMessageResponse($"{each.Handle}", ToBase64(each.Message.Encode())))],
-        page.DueSoon, page.Next?.ToString(), page.Stream)
-    {
-        TooLarge = page.TooLarge > 0 ? page.TooLarge : null,
-    };
 
     private static MessageHandle[] HandlesOf(IReadOnlyList<string> texts) =>
     [

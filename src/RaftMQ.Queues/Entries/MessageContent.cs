@@ -80,11 +80,17 @@ public readonly record struct MessageContent(
 
     internal void Write(PayloadWriter writer)
     {
+        WriteHead(writer);
+        writer.Bytes(Properties.Span);
+        writer.Bytes(Body.Span);
+    }
+
+    /// <summary>Writes what precedes the properties and the body.</summary>
+    internal void WriteHead(PayloadWriter writer)
+    {
         writer.ShortBytes(Exchange.Span);
         writer.ShortBytes(RoutingKey.Span);
         writer.Number(Properties.Length);
-        writer.Bytes(Properties.Span);
-        writer.Bytes(Body.Span);
     }
 
     internal static MessageContent Read(ref PayloadReader reader)

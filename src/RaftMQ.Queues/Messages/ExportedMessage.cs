@@ -86,25 +86,18 @@ public readonly record struct ExportedMessage(MessageContent Content, MessageSta
         return writer.Written;
     }
 
+    /// <summary>The bytes of <see cref="Encode"/> in consecutive parts, without a copy of the properties and the body.</summary>
+    public ReadOnlyMemory<byte>[] EncodeInParts()
+    {
+        var head = new PayloadWriter();
+        WriteState(head);
+        Content.WriteHead(head);
+        return [head.Written, Content.Properties, Content.Body];
+    }
+
     internal void Write(PayloadWriter writer)
     {
-        writer.Number(Reason is { } reason ? (long)reason : 0);
-        writer.Flags(State == MessageState.Delayed, IsRedelivered);
-        writer.Number(DelayMs);
-        writer.Number(PublishedDateMs + 1 ?? 0);
-        writer.Number(TimeToLiveMs + 1 ?? 0);
-        writer.Number(Priority + 1 ?? 0);
-        writer.Number(Failures);
-        writer.Number(Offset);
-        writer.Flag(Group is not null);
-        if (Group is { } member)
-        {
-            writer.UInt64(member.Bits);
-        }
-
-        writer.Number(Origin?.Encoded.Length ?? 0);
-        writer.Bytes(Origin is null ? default : Origin.Encoded.Span);
-        writer.Number(Content.EncodedBytes);
+        WriteState(writer);
         Content.Write(writer);
     }
 
@@ -128,6 +121,27 @@ public readonly record struct ExportedMessage(MessageContent Content, MessageSta
             Origin = ReadOrigin(ref reader),
             Content = MessageContent.Read(ref reader),
         };
+    }
+
+    private void WriteState(PayloadWriter writer)
+    {
+        writer.Number(Reason is { } reason ? (long)reason : 0);
+        writer.Flags(State == MessageState.Delayed, IsRedelivered);
+        writer.Number(DelayMs);
+        writer.Number(PublishedDateMs + 1 ?? 0);
+        writer.Number(TimeToLiveMs + 1 ?? 0);
+        writer.Number(Priority + 1 ?? 0);
+        writer.Number(Failures);
+        writer.Number(Offset);
+        writer.Flag(Group is not null);
+        if (Group is { } member)
+        {
+            writer.UInt64(member.Bits);
+        }
+
+        writer.Number(Origin?.Encoded.Length ?? 0);
+        writer.Bytes(Origin is null ? default : Origin.Encoded.Span);
+        writer.Number(Content.EncodedBytes);
     }
 
     private static long? ReadOptional(ref PayloadReader reader, long max) =>

@@ -1,4 +1,6 @@
+using System.Text;
 using RaftMQ.Integration.Tests.Http.Connections;
+using RaftMQ.Integration.Tests.Rules;
 
 namespace RaftMQ.Integration.Tests.Contract;
 
@@ -65,6 +67,30 @@ public sealed class HeapContractTests(ITestOutputHelper output)
 
         // Pools give up the buffers of the publishes meanwhile, so the heap may also shrink.
         atLoads.Select((bytes, load) => bytes - atLoads.Take(load + 1).Min()).Max().ShouldBeLessThan(3 * MessageBytes);
+    }
+
+    [SlowTheory]
+    [InlineData("POST /v1/queues/sink/receive", "")]
+    [InlineData("GET /v1/migration/sink/export?state=ready", "")]
+    [InlineData("POST /v1/migration/sink/lease", """{"leaseMs":60000,"maxMessages":1,"maxBodyBytes":16000000}""")]
+    public async Task A_response_that_its_client_does_not_read_holds_no_converted_payload(string request, string json)
+    {
+        const int MessageBytes = 10 * Megabyte;
+        await using Scene scene = await StartWithAmpleMemoryAsync();
+        await scene.FillSinkAsync(1, MessageBytes);
+        string login = Convert.ToBase64String(Encoding.UTF8.GetBytes(FreshHost.Guest));
+        Stream client = await scene.OpenAsync(scene.HttpPort);
+        (long Live, long Counted) before = await MeasureAsync(scene);
+
+        await client.WriteAsync(Encoding.UTF8.GetBytes(
+            $"{request} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic {login}\r\nContent-Type: application/json\r\n"
+            + $"Content-Length: {json.Length}\r\n\r\n{json}"));
+        byte[] status = new byte["HTTP/1.1 200".Length];
+        await client.ReadExactlyAsync(status);
+        (long Live, long Counted) after = await MeasureAsync(scene);
+
+        Encoding.UTF8.GetString(status).ShouldBe("HTTP/1.1 200");
+        (after.Live - before.Live).ShouldBeLessThan(MessageBytes + (2 * Megabyte));
     }
 
     [SlowFact]
