@@ -1,6 +1,6 @@
 namespace RaftMQ.Queues.Rules;
 
-internal sealed class Publishing(
+internal sealed partial class Publishing(
     EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication,
     Replacements replacements, Recipients recipients, RetainedCopies retainedCopies, RoutineDrops routineDrops)
 {
@@ -114,36 +114,6 @@ internal sealed class Publishing(
         return stored;
     }
 
-    /// <summary>
-    /// Whether a publish with QoS 0 would change nothing but the counters, because no queue would get it. Changes nothing.
-    /// </summary>
-    /// <param name="budget">The steps of <see cref="Work"/> for the search. If they are spent, the result is false.</param>
-    public bool IsUnroutable(in Publish publish, ref long budget)
-    {
-        if (publish is not { Retains: false, Key.IsEmpty: true, PacketId: 0, HasMoreKeys: false, MustRoute: false }
-            || new Utf8Text(publish.Content.Exchange) != MqttTopics.Exchange || !state.VirtualHosts.Exists(publish.VirtualHost))
-        {
-            return false;
-        }
-
-        var envelope = new Envelope(
-            publish.VirtualHost, MqttTopics.Exchange, new(publish.Content.RoutingKey), publish.Content.Properties, false);
-        ForgetTargets();
-        Route route = router.Find(envelope with { MayWait = true, DelayMs = publish.DelayMs }, _targets, budget);
-        budget -= route.Steps + Work.Request + _targets.Count;
-        bool isUnroutable = budget >= 0 && _targets.TrueForAll(SkipsTransient);
-        ForgetTargets();
-        return isUnroutable;
-    }
-
-    public void ForgetTargets()
-    {
-        _targets.Clear();
-        replacements.Forget();
-        _session = null;
-        _subscriptions = null;
-    }
-
     public RequestResult Check(in Publish publish)
     {
         RequestResult refused = Plan(publish);
@@ -194,42 +164,6 @@ internal sealed class Publishing(
         return space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
     }
 
-    /// <summary>Finds the queues that get the message, without checking their space.</summary>
-    public RequestResult Plan(in Publish publish)
-    {
-        ForgetTargets();
-        (_first, _reply, _full, _delayed) = (null, null, default, null);
-        (RoutedQueues, Steps, MemoryBytes) = (0, 0, 0);
-        if (!TryFindSession(publish))
-        {
-            return new RequestResult { Refusal = Refusal.Locked };
-        }
-
-        if (_isResent)
-        {
-            return default;
-        }
-
-        if (publish.Content.Body.Length > state.Limits.MaxMessageBytes)
-        {
-            return new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = state.Limits.MaxMessageBytes };
-        }
-
-        if (!state.VirtualHosts.Exists(publish.VirtualHost))
-        {
-            return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
-        }
-
-        if (publish.GoesToTrash)
-        {
-            _exchange = state.Topology.Find(publish.VirtualHost, MqttTopics.Exchange);
-            return default;
-        }
-
-        return Route(publish, out bool hasRoute) is { IsRefused: true } refused ? refused
-            : CheckRoute(publish, hasRoute);
-    }
-
     /// <summary>
     /// Stores the message in the queues that the last call of <see cref="Plan"/> or <see cref="Check"/> has found.
     /// </summary>
@@ -270,8 +204,6 @@ internal sealed class Publishing(
         return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
     }
 
-    private static bool SkipsTransient(Queue queue) => queue is { Traits.KeepsTransientWithoutOwner: false, Owner: 0 };
-
     /// <summary>
     /// Whether all targets know the id of the planned message, or a queue behind its delayed exchange does. That queue will drop
     /// the message when it is due.
@@ -279,19 +211,6 @@ internal sealed class Publishing(
     private bool IsDuplicate(in Publish publish) => (_first is not null && _targets.Count == 0)
         || (publish is { Id.IsEmpty: false, Key.IsEmpty: false, Cancels: false }
             && replacements.OtherQueues.Any(queue => deduplication.Find(queue, _id) is not null));
-
-    /// <returns>False if the publish comes from an MQTT connection that owns no session in the virtual host.</returns>
-    private bool TryFindSession(in Publish publish)
-    {
-        _session = publish.Session == 0 ? null : state.Queues.ClaimedBy(scope.Run, publish.Session);
-        _isResent = publish.PacketId != 0 && _session is not null
-            && _session.PacketIds.Values.Contains(OpenPacketIds.Incoming(publish.PacketId));
-        MemoryBytes += publish.PacketId == 0 || _isResent ? 0 : Footprint.PacketId;
-        return publish.Session == 0 || publish.IsUnfenced || _session?.Host.Id == publish.VirtualHost;
-    }
-
-    private long DelayMsOf(in Publish publish) => publish.DeliveryTimeMs == 0 ? publish.DelayMs
-        : Math.Clamp(state.Calendar.LogTimeOf(publish.DeliveryTimeMs) - state.NowMs, publish.DelayMs, EngineLimits.MaxDelayMs);
 
     /// <param name="packetId">0 for none.</param>
     private void OpenPacketId(ushort packetId)
@@ -301,121 +220,6 @@ internal sealed class Publishing(
             _session!.PacketIds = _session.PacketIds.With(_session.Id, OpenPacketIds.Incoming(packetId), isOpen: true);
             scope.Change(_session);
         }
-    }
-
-    /// <summary>Fills the plan with the queues on the route of the message.</summary>
-    /// <param name="hasRoute">Whether the route has a queue, even if the plan has none.</param>
-    private RequestResult Route(in Publish publish, out bool hasRoute)
-    {
-        var exchange = new Utf8Text(publish.Content.Exchange);
-        var routingKey = new Utf8Text(publish.Content.RoutingKey);
-        var envelope = new Envelope(publish.VirtualHost, exchange, routingKey, publish.Content.Properties, publish.HasMoreKeys);
-        Route route = router.Find(
-            envelope with { MayWait = true, DelayMs = publish.DelayMs, MinDelayMs = DelayMsOf(publish) }, _targets);
-        scope.Work += route.Steps + (_targets.Count * Work.Comparison);
-        hasRoute = _targets.Count > 0;
-        if (!route.HasExchange)
-        {
-            return new RequestResult { Refusal = Refusal.NoSuchExchange };
-        }
-
-        Steps = route.Steps + replacements.Plan(publish, envelope with { MayWait = route.DelayMs == 0 }, _targets);
-        hasRoute |= publish.Cancels && replacements.OtherQueues.Count > 0;
-
-        ChooseRecipients(publish, route);
-        if (publish.Retains && !replacements.TryPlanRetained(publish, _targets))
-        {
-            return new RequestResult { Refusal = Refusal.QueueExists, FullQueue = MqttQueues.Retained };
-        }
-
-        RoutedQueues = _targets.Count;
-        Steps += _targets.Count * Work.Copy;
-        _delayMs = route.DelayMs;
-        _exchange = exchange.IsEmpty ? null : state.Topology.Find(publish.VirtualHost, exchange)!;
-        return default;
-    }
-
-    /// <summary>Removes the queues of the MQTT clients that would never get the message.</summary>
-    private void ChooseRecipients(in Publish publish, in Route route)
-    {
-        if (!_targets.Exists(static queue => queue.Role != QueueRole.Ordinary))
-        {
-            return;
-        }
-
-        ReadOnlyMemory<byte> properties = publish.Content.Properties;
-        bool keeps = state.Features.KeepsSessionMessages;
-        bool isTransient = keeps ? MessageProperties.HasQos0(properties) : !MessageProperties.IsPersistent(properties);
-        if (isTransient)
-        {
-            _targets.RemoveAll(SkipsTransient);
-        }
-
-        long steps = recipients.Choose(_targets, route, new Offer(new(publish.Content.RoutingKey), isTransient, _session));
-        steps += keeps ? properties.Length / Work.HeaderBytesPerStep : 0;
-        scope.Work += steps;
-        Steps += steps;
-        _subscriptions = route.Subscriptions;
-    }
-
-    private RequestResult CheckRoute(in Publish publish, bool hasRoute)
-    {
-        bool isGroupValid = TryReadGroup(publish.Content);
-        if (state.CheckWork(Steps + (_targets.Count * Work.Queue)) is { IsRefused: true } tooMuch)
-        {
-            return tooMuch;
-        }
-
-        _delayed = _delayMs > 0 ? DelayedOriginOf(publish) : null;
-        if (_exchange is { Settings.IsInternal: true })
-        {
-            return new RequestResult { Refusal = Refusal.InternalExchange };
-        }
-
-        if (!hasRoute && _exchange is null && !publish.Cancels && DirectReply.TryRead(publish.Content, out DirectReply reply)
-            && state.Runs.FindNode(reply.Node) is { HasEnded: false })
-        {
-            _reply = reply;
-            return default;
-        }
-
-        if (!hasRoute && publish.MustRoute)
-        {
-            return new RequestResult { Refusal = Refusal.NoRoute };
-        }
-
-        if (!isGroupValid)
-        {
-            return new RequestResult { Refusal = Refusal.InvalidGroup };
-        }
-
-        if (publish.Id.IsEmpty)
-        {
-            return default;
-        }
-
-        return publish.IsStrict && state.Features.RefusesIdleIds && IsIdIdle(publish)
-            ? new RequestResult { Refusal = Refusal.IdleOption, Setting = QueueSetting.DeduplicationWindowMs }
-            : CheckId(publish);
-    }
-
-    /// <summary>
-    /// Whether the message reaches queues, now or after the delay of an exchange, and none of them would remember its id. One
-    /// such queue is enough, so that a new binding of another team cannot stop the publisher.
-    /// </summary>
-    private bool IsIdIdle(in Publish publish)
-    {
-        List<Queue> queues = _targets;
-        if (_targets.Exists(static queue => queue.IsDelayQueue))
-        {
-            queues = [];
-            MessageContent content = publish.Content;
-            var envelope = new Envelope(
-                publish.VirtualHost, new(content.Exchange), new(content.RoutingKey), content.Properties, publish.HasMoreKeys);
-            scope.Work += router.Find(envelope, queues).Steps;
-        }
-
-        return queues.Count > 0 && queues.TrueForAll(static queue => queue.Settings.DeduplicationWindowMs == 0);
     }
 
     private void AddCopies(in Publish publish)
@@ -443,33 +247,6 @@ internal sealed class Publishing(
                 deduplication.Remember(queue, _id, message);
             }
         }
-    }
-
-    /// <summary>
-    /// Reads the group of the message if a target stores groups. Returns false if its header is invalid. A delay queue ignores an
-    /// invalid header, because most final queues have no groups.
-    /// </summary>
-    private bool TryReadGroup(in MessageContent content)
-    {
-        (int queues, bool mustBeValid) = (0, false);
-        foreach (Queue queue in _targets)
-        {
-            queues += queue.StoresGroups ? 1 : 0;
-            mustBeValid |= queue.Settings.MaxPerGroup > 0;
-        }
-
-        if (queues == 0)
-        {
-            return true;
-        }
-
-        int search = content.Properties.Length / Work.HeaderBytesPerStep;
-        scope.Work += search;
-        Steps += search + ((long)queues * Work.Group);
-        Field? header = MessageGroup.HeaderOf(content);
-        bool isValid = header is not { } found || MessageGroup.IsValid(found);
-        _group = (isValid ? MessageGroup.IdOf(header?.Value ?? content.RoutingKey) : 0, isValid && header is not null);
-        return isValid || !mustBeValid;
     }
 
     /// <summary>Counts the planned message in the statistics of its exchange and its virtual host.</summary>
@@ -590,25 +367,5 @@ internal sealed class Publishing(
             && last.HasMoreKeys == publish.HasMoreKeys && last.LastValue.Key == publish.Key
             ? last
             : _origin = Origin.Of(exchange, routingKey, publish.HasMoreKeys, new LastValue(publish.Key));
-    }
-
-    private Origin DelayedOriginOf(in Publish publish)
-    {
-        Origin origin = OriginOf(publish)!;
-        if (!ReferenceEquals(origin, _lastDelayed.Plain))
-        {
-            _lastDelayed = (origin, origin.Delayed());
-        }
-
-        return _lastDelayed.Delayed.Delayed(new(publish.Id));
-    }
-
-    /// <summary>Deduplicates: removes from the plan the queues that already know the id of the message.</summary>
-    private RequestResult CheckId(in Publish publish)
-    {
-        _id = KeyHash.Of(publish.Id.Span);
-        RequestResult refused = deduplication.Check(_targets, _id, out _first, out long memoryBytes);
-        MemoryBytes += memoryBytes;
-        return refused;
     }
 }
