@@ -17,6 +17,9 @@ internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyM
     /// <summary>The maximum size of a read for several parts. Its buffer stays out of the large object heap.</summary>
     private const int MaxJoinedBytes = 64 * 1024;
 
+    /// <summary>Parts that are at most 16 KiB apart share one read of their checksums, which halves the system calls.</summary>
+    private const int MaxSkippedChecksumBytes = 256;
+
     private readonly List<BlockRange> _ranges = [];
     private int _located;
     private long _bytesRead;
@@ -38,17 +41,23 @@ internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyM
             return Next;
         }
 
-        foreach (BlockRange range in _ranges.Skip(1))
+        List<RangeGroup> groups = GroupRanges();
+        if (_ranges.Count > 1)
         {
-            file.Prefetch(range.DataOffset, range.Length);
-            file.Prefetch(range.ChecksumOffset, BlockChecksums.BytesFor(range.Length));
+            _ranges.ForEach(range => file.Prefetch(range.DataOffset, range.Length));
+            groups.ForEach(group => file.Prefetch(group.ChecksumOffset, group.ChecksumBytes));
         }
 
-        foreach (BlockRange range in _ranges)
+        foreach (RangeGroup group in groups)
         {
-            if (!TryRead(file, range))
+            byte[] checksums = new byte[group.ChecksumBytes];
+            bool hasChecksums = file.Read(group.ChecksumOffset, checksums) == checksums.Length;
+            foreach (BlockRange range in CollectionsMarshal.AsSpan(_ranges)[group.FirstRange..group.EndRange])
             {
-                return wanted[range.FirstPart];
+                if (!hasChecksums || !TryRead(file, range, checksums.AsSpan(range.ChecksumOffset - group.ChecksumOffset)))
+                {
+                    return wanted[range.FirstPart];
+                }
             }
         }
 
@@ -123,11 +132,32 @@ internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyM
         Next = _located < wanted.Count && (_located == 0 || _bytesRead < maxBytes) ? wanted[_located] : null;
     }
 
-    private bool TryRead(IFile file, in BlockRange range)
+    private List<RangeGroup> GroupRanges()
+    {
+        List<RangeGroup> groups = [];
+        for (int i = 0; i < _ranges.Count; i++)
+        {
+            BlockRange range = _ranges[i];
+            int end = range.ChecksumOffset + BlockChecksums.BytesFor(range.Length);
+            if (groups is [.., var last] && _ranges[i - 1].RecordOffset == range.RecordOffset
+                && range.ChecksumOffset - last.ChecksumEnd <= MaxSkippedChecksumBytes)
+            {
+                groups[^1] = last with { EndRange = i + 1, ChecksumEnd = Math.Max(last.ChecksumEnd, end) };
+            }
+            else
+            {
+                groups.Add(new RangeGroup(i, i + 1, range.ChecksumOffset, end));
+            }
+        }
+
+        return groups;
+    }
+
+    /// <param name="checksums">They begin with the checksum of the range's first block.</param>
+    private bool TryRead(IFile file, in BlockRange range, ReadOnlySpan<byte> checksums)
     {
         byte[] data = GC.AllocateUninitializedArray<byte>(range.Length);
-        byte[] checksums = new byte[BlockChecksums.BytesFor(range.Length)];
-        if (file.Read(range.DataOffset, data) < data.Length || file.Read(range.ChecksumOffset, checksums) < checksums.Length
+        if (file.Read(range.DataOffset, data) < data.Length
             || !BlockChecksums.Match(range.Record.HeaderCrc + (uint)(range.Start / BlockBytes), data, checksums))
         {
             return false;
@@ -153,5 +183,12 @@ internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyM
         public int DataOffset => RecordOffset + RecordHeader.Size + Start;
 
         public int ChecksumOffset => RecordOffset + RecordHeader.Size + Record.Length + BlockChecksums.BytesFor(Start);
+    }
+
+    /// <summary>Consecutive ranges of one record, whose checksums are read together.</summary>
+    /// <param name="EndRange">The position after the last of the ranges.</param>
+    private readonly record struct RangeGroup(int FirstRange, int EndRange, int ChecksumOffset, int ChecksumEnd)
+    {
+        public int ChecksumBytes => ChecksumEnd - ChecksumOffset;
     }
 }

@@ -49,6 +49,22 @@ public sealed class PartSearchTests
         (folder.Disk.Reads - before).ShouldBeLessThan(8);
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(10)]
+    public void Nearby_messages_share_the_read_of_their_checksums(int queues)
+    {
+        const int Messages = 200;
+        var folder = new CompactedLog(new SimulatedDisk(6), Sizes);
+        folder.Publish(count: 1, MessageBytes, Messages);
+        int before = folder.Disk.Reads;
+
+        long delivered = folder.ReadAll(message => message.Offset / MessageBytes % queues == 0);
+
+        delivered.ShouldBe(Messages / queues * MessageBytes);
+        (folder.Disk.Reads - before).ShouldBeInRange(Messages / queues, (Messages / queues) + 8);
+    }
+
     [Fact]
     public void No_flipped_bit_of_a_record_is_delivered_and_damage_to_a_neighbour_does_not_matter()
     {
