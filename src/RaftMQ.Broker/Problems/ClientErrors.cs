@@ -24,7 +24,7 @@ public sealed partial class ClientErrors
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MaxAge = TimeSpan.FromHours(1);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(Streak.MaxPauseMs);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<TenantKey, TenantErrors> _tenants = [];
