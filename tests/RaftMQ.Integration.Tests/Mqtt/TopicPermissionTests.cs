@@ -78,6 +78,22 @@ public sealed class TopicPermissionTests : MqttTest
     }
 
     [Fact]
+    public async Task A_narrower_permission_holds_at_once_for_a_connected_subscriber()
+    {
+        Device anna = await LogInAsync("anna", "^of");
+        await anna.SubscribeAsync("#", 0);
+        Device publisher = await ConnectAsync("p");
+        await publisher.PublishAsync("of/bob", "01");
+        await anna.ExpectAsync("30 [ 'of/bob' 00 01 ]");
+
+        await Cluster.DoAsync(new SetTopicPermission(new TopicPermission("anna", 0, "amq.topic", OwnTopics, OwnTopics)));
+        await publisher.PublishAsync("of/bob", "02");
+        await publisher.PublishAsync("of/anna", "03");
+
+        await anna.ExpectAsync("30 [ 'of/anna' 00 03 ]");
+    }
+
+    [Fact]
     public async Task Each_message_of_a_shared_subscription_reaches_the_one_member_who_may_read_it()
     {
         (Device anna, Device bob) = (await LogInAsync("anna", OwnTopics), await LogInAsync("bob", OwnTopics));

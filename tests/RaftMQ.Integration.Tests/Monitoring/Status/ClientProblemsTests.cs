@@ -1,5 +1,6 @@
 using System.Text.Json;
 using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker.Problems;
@@ -179,6 +180,39 @@ public sealed class ClientProblemsTests : IAsyncLifetime
 
         (await ProblemsAsync()).Any(text => !text.StartsWith("no-consumer", StringComparison.Ordinal)
             && text.Contains("was disconnected 3 times with missed heartbeats", StringComparison.Ordinal)).ShouldBe(namesIt);
+    }
+
+    [Fact]
+    public async Task A_stopped_service_is_one_warning_also_for_a_user_who_sees_only_one_of_its_queues()
+    {
+        string[] queues = ["invoices", "refunds"];
+        IConnection billing = await ConnectAsync("billing");
+        IChannel worker = await billing.CreateChannelAsync();
+        foreach (string queue in queues)
+        {
+            await _node.AddUserAsync(queue);
+            await _node.PermitAsync(queue, $"^{queue}$", $"^{queue}$", $"^{queue}$");
+            await worker.QueueDeclareAsync(queue, true, false, false);
+            await worker.BasicConsumeAsync(queue, autoAck: true, new AsyncEventingBasicConsumer(worker));
+        }
+
+        IChannel publisher = await (await ConnectAsync("shop")).CreateChannelAsync(new(true, true));
+        await billing.CloseAsync();
+        foreach (string queue in queues)
+        {
+            await publisher.BasicPublishAsync("", queue, new byte[1]);
+            var error = new ClientErrorReport(ClientErrorReport.ChannelClosed, "amqp", "inequivalent arg") { Queue = queue };
+            for (int i = 0; i < 3; i++)
+            {
+                Errors.Record(error with { WasConsuming = true }, Cluster.BrokerOf(1).Clients.All[^1].VirtualHost);
+            }
+        }
+
+        (await ProblemsAsync()).ShouldHaveSingleItem().ShouldStartWith("no-consumer");
+        foreach (string queue in queues)
+        {
+            (await ProblemsAsync(queue)).ShouldHaveSingleItem().ShouldMatch($"^no-consumer.*{queue}");
+        }
     }
 
     private async Task<IConnection> ConnectAsync(string name, string user = "admin")

@@ -77,6 +77,27 @@ public sealed class TlsPortTests : IAsyncDisposable
         }
     }
 
+    /// <summary>The hello is written by hand, because the TLS library of the test would refuse to send an old one.</summary>
+    [Theory]
+    [InlineData("0301", false)]
+    [InlineData("0302", false)]
+    [InlineData("0303", true)]
+    public async Task Only_a_client_with_TLS_1_2_or_later_gets_a_server_hello(string version, bool isAccepted)
+    {
+        const byte HandshakeRecord = 0x16;
+        const string Ciphers = "0008" + "C02BC02FC009C013";
+        const string Curves = "000A0004" + "00020017";
+        const string Signatures = "000D0008" + "0006040308040401";
+        string hello = $"{version}{new string('1', 64)}00{Ciphers}0100{(Curves + Signatures).Length / 2:X4}{Curves}{Signatures}";
+        byte[] record = Convert.FromHexString($"160301{(hello.Length / 2) + 4:X4}01{hello.Length / 2:X6}{hello}");
+        await StartAsync();
+        using var client = new TcpClient("127.0.0.1", _listener!.Address.Port);
+
+        await client.GetStream().WriteAsync(record, TestContext.Current.CancellationToken);
+
+        (client.GetStream().ReadByte() == HandshakeRecord).ShouldBe(isAccepted);
+    }
+
     [Fact]
     public async Task The_authority_of_the_public_folder_names_users_and_never_a_node()
     {
