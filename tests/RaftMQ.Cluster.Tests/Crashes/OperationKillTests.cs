@@ -232,7 +232,8 @@ public sealed class OperationKillTests
                 }
             }
 
-            response.IsDone.ShouldBeTrue($"{method} {path}: {response.Status} {response.Body}\n{cluster.Outputs()}");
+            response.IsDone.ShouldBeTrue(
+                response.IsDone ? null : $"{method} {path}: {response.Status} {response.Body}\n{cluster.Outputs()}");
             return JsonElement.Parse(response.Body);
         }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json;
 
@@ -20,7 +21,7 @@ public sealed partial class ServeCluster : IDisposable
     private readonly object _timeouts;
     private readonly int _initialMembers;
     private readonly RaftMqProcess?[] _processes;
-    private readonly List<string> _outputs = [];
+    private readonly ConcurrentQueue<string> _outputs = [];
 
     /// <summary>Creates the configuration of a cluster.</summary>
     /// <param name="limits">The limits in the bootstrap entry, or null for the defaults.</param>
@@ -130,7 +131,7 @@ public sealed partial class ServeCluster : IDisposable
     {
         RaftMqProcess process = Process(id);
         process.Kill();
-        _outputs.Add($"--- node {id}, killed\n{process.Output}");
+        _outputs.Enqueue($"--- node {id}, killed\n{process.Output}");
     }
 
     public async Task StopAsync(int id)
