@@ -21,7 +21,10 @@ internal sealed class SimulatedFile
     private byte[] _saved = [];
     private int _savedBytes;
 
-    /// <summary>The first bytes of the content. The remaining bytes, up to <see cref="Length"/>, are zeros.</summary>
+    /// <summary>
+    /// The first bytes of the content. The remaining bytes, up to <see cref="Length"/>, are zeros. The array may also be longer
+    /// than the file, and then ends with zeros.
+    /// </summary>
     private byte[] _stored = [];
     private int _durableLength;
 
@@ -43,14 +46,18 @@ internal sealed class SimulatedFile
 
     /// <summary>
     /// The whole content of the file. The array is allocated on first use to save memory: spare segments and the reserve file
-    /// hold only zeros, and are rarely read.
+    /// hold only zeros, and are rarely read. The array doubles, because a snapshot may append megabytes in chunks of ten bytes.
     /// </summary>
-    private byte[] Cached
+    private Memory<byte> Cached
     {
         get
         {
-            Array.Resize(ref _stored, Length);
-            return _stored;
+            if (_stored.Length < Length)
+            {
+                Array.Resize(ref _stored, Math.Max(Length, 2 * _stored.Length));
+            }
+
+            return _stored.AsMemory(0, Length);
         }
     }
 
@@ -62,7 +69,7 @@ internal sealed class SimulatedFile
             RequireReadable(offset, count);
         }
 
-        Cached.AsSpan(Math.Min(offset, Length), count).CopyTo(buffer);
+        Cached.Span.Slice(Math.Min(offset, Length), count).CopyTo(buffer);
         return count;
     }
 
@@ -81,7 +88,7 @@ internal sealed class SimulatedFile
 
         if (_stored.Length > 0 || bytes.ContainsAnyExcept((byte)0))
         {
-            bytes.CopyTo(Cached.AsSpan(offset));
+            bytes.CopyTo(Cached.Span[offset..]);
         }
     }
 
@@ -201,7 +208,7 @@ internal sealed class SimulatedFile
     public Span<byte> PageOf(int page)
     {
         int start = page * PageBytes;
-        return start >= Length ? default : Cached.AsSpan(start, Math.Min(PageBytes, Length - start));
+        return start >= Length ? default : Cached.Span.Slice(start, Math.Min(PageBytes, Length - start));
     }
 
     public void SetLength(int length)

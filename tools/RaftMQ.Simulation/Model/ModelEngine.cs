@@ -208,11 +208,15 @@ internal sealed class ModelEngine
     /// <summary>Whether the engine has had room for the next entry of routine drops.</summary>
     public bool NextTrashRoom() => _results.TrashRoom.ElementAtOrDefault(Results.RoutineEntries++);
 
-    /// <summary>The bytes that the notes of the next message may have. Only a lack of memory or work allows fewer.</summary>
-    public int NextNoteLimit()
+    /// <summary>
+    /// The bytes that the notes of the next message may have. Only a lack of memory or work allows fewer. A virtual host that is
+    /// being deleted gets no more memory.
+    /// </summary>
+    public int NextNoteLimit(uint virtualHost)
     {
         int ofEngine = _results.NoteLimits.ElementAtOrDefault(Results.Noted++);
-        bool mayLack = HasMemoryLimit || _results.WorkOf(Place, 1) > Limits.MaxWorkPerRequest;
+        bool mayLack = HasMemoryLimit || !Exchanges.HasVirtualHost(virtualHost)
+            || _results.WorkOf(Place, 1) > Limits.MaxWorkPerRequest;
         return mayLack ? ofEngine : RaftMQ.Queues.Properties.MessageNotes.MaxBytes;
     }
 

@@ -53,7 +53,7 @@ internal sealed partial class ModelQueue
         if (!settle.Notes.IsEmpty)
         {
             engine.Record(message.Origin is { Notes.IsEmpty: false } ? "merges notes" : "adds notes");
-            message.Origin = ModelOrigin.Noted(message.Origin, settle.Notes, engine.NextNoteLimit());
+            message.Origin = ModelOrigin.Noted(message.Origin, settle.Notes, engine.NextNoteLimit(Name.VirtualHost));
         }
 
         switch (outcome)

@@ -7,7 +7,7 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>The retried messages that wait for space in a full queue.</summary>
 internal sealed class ModelWaitingLists(ModelEngine engine)
 {
-    private readonly List<Waiter> _waiters = [];
+    private List<Waiter> _waiters = [];
 
     public void Add(ModelQueue source, ModelMessage message, ModelQueue? target)
     {
@@ -20,9 +20,9 @@ internal sealed class ModelWaitingLists(ModelEngine engine)
 
     /// <summary>Called before each attempt to send a message. Also forgets the messages that have left in another way.</summary>
     public void Remove(ModelMessage message) =>
-        _waiters.RemoveAll(waiter => ReferenceEquals(waiter.Message, message) || !StillWaits(waiter));
+        _waiters = [.. StillWaiting(_waiters.Where(waiter => !ReferenceEquals(waiter.Message, message)))];
 
-    public bool HasMessagesOf(ModelQueue source) => _waiters.Exists(waiter => waiter.Source == source && StillWaits(waiter));
+    public bool HasMessagesOf(ModelQueue source) => StillWaiting(_waiters.Where(waiter => waiter.Source == source)).Any();
 
     public bool HasWorkFor(ModelQueue target) => First(target) is { } first && engine.Queues.Contains(target)
         && ModelPublishing.CheckSpace(target, first.Message, []).Refusal == Refusal.None;
@@ -41,11 +41,17 @@ internal sealed class ModelWaitingLists(ModelEngine engine)
         }
     }
 
-    private Waiter? First(ModelQueue target) => _waiters.Where(waiter => waiter.Target == target && StillWaits(waiter))
-        .OrderBy(waiter => (waiter.Message.PublishedMs, waiter.Source.Id, waiter.Message.Position)).FirstOrDefault();
+    private Waiter? First(ModelQueue target) => StillWaiting(_waiters.Where(waiter => waiter.Target == target))
+        .MinBy(waiter => (waiter.Message.PublishedMs, waiter.Source.Id, waiter.Message.Position));
 
-    private bool StillWaits(Waiter waiter) => waiter.Message.Holder == Holder.Retried && waiter.Source.Messages
-        .Concat(engine.QueueChanges.Remains.Select(each => each.Message)).Any(each => ReferenceEquals(each, waiter.Message));
+    /// <summary>Reads each source once, because thousands of its messages may wait.</summary>
+    private IEnumerable<Waiter> StillWaiting(IEnumerable<Waiter> waiters) => waiters
+        .Where(waiter => waiter.Message.Holder == Holder.Retried)
+        .GroupBy(waiter => waiter.Source)
+        .SelectMany(ofSource => ofSource.IntersectBy<Waiter, ModelMessage>(
+            ofSource.Key.Messages.Concat(engine.QueueChanges.Remains.Select(each => each.Message)),
+            waiter => waiter.Message,
+            ReferenceEqualityComparer.Instance));
 
     private sealed record Waiter(ModelQueue Source, ModelMessage Message, ModelQueue Target);
 }
