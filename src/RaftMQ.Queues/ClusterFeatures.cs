@@ -66,6 +66,12 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether <see cref="SettleOutcome.Continue"/> and <see cref="SettleOutcome.Recall"/> exist.</summary>
     public bool ContinuesGroups => Version >= 4;
 
+    /// <summary>
+    /// Whether a headers exchange counts <see cref="Work"/> only for the bindings that its index finds. Version 3 compares a
+    /// message with all bindings.
+    /// </summary>
+    public bool IndexesHeaders => Version >= 4;
+
     // Version 3
 
     /// <summary>

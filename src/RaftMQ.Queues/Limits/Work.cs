@@ -34,7 +34,10 @@ public static class Work
     /// <summary>Adding or removing a queue, an exchange or a binding, or computing the settings of a queue.</summary>
     public const int Definition = 40;
 
-    /// <summary>Finding a message in its block, or the next retained topic that may match a filter.</summary>
+    /// <summary>
+    /// Finding a message in its block, the next retained topic that may match a filter, or a key in the index of a headers
+    /// exchange.
+    /// </summary>
     public const int Seek = 24;
 
     /// <summary>Visiting an exchange, or a word of a topic pattern.</summary>

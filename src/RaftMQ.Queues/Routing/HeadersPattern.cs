@@ -3,6 +3,9 @@ namespace RaftMQ.Queues.Routing;
 /// <summary>The conditions that the arguments of a binding put on the headers of a message.</summary>
 public sealed class HeadersPattern
 {
+    /// <summary>Bounds the time to add a binding to an index. A pattern with more alternatives is always a candidate.</summary>
+    private const int MaxTerms = 8;
+
     private readonly bool _all = true;
     private readonly List<Field> _fields = [];
 
@@ -36,6 +39,40 @@ public sealed class HeadersPattern
             (double a, double b) when condition.Type != 'D' && header.Type != 'D' => a.Equals(b),
             _ => condition.Type == header.Type && condition.Value.Span.SequenceEqual(header.Value.Span),
         };
+
+    /// <summary>
+    /// A hash of the name and the value. A header and a condition that it meets have the same hash, unless the condition has the
+    /// type V. The hash is the same on all nodes, and reads only the beginning of a long value.
+    /// </summary>
+    internal static ulong HashOf(Field field)
+    {
+        long seed = (long)RecordHash.OfBytes(0, field.Name.Span);
+        if (field.Type == 'S')
+        {
+            return RecordHash.OfBytes(seed, field.Value.Span[..Math.Min(field.Value.Length, Work.BytesPerStep)]);
+        }
+
+        return RecordHash.Of(seed, NumberOf(field) is long number ? (ulong)number : 0);
+    }
+
+    /// <summary>
+    /// Groups of conditions: a message can match only if it meets all conditions of one group. Conditions without a value are
+    /// left out, so a group may be empty.
+    /// </summary>
+    internal IEnumerable<Field[]> Terms()
+    {
+        if (_all)
+        {
+            return [[.. _fields.Where(field => field.Type != 'V')]];
+        }
+
+        if (_fields.Count > MaxTerms || _fields.Exists(field => field.Type == 'V'))
+        {
+            return [[]];
+        }
+
+        return _fields.Select(field => new[] { field });
+    }
 
     internal bool Matches(RouteSearch search)
     {

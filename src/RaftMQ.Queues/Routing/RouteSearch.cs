@@ -9,13 +9,14 @@ internal sealed class RouteSearch
     private readonly Envelope _envelope;
     private readonly long _maxSteps;
     private MessageProperties? _properties;
-    private Dictionary<Utf8Text, Field>? _headers;
 
     /// <param name="envelope">The message. Its properties are decoded only if a binding or its routing keys need them.</param>
     /// <param name="maxSteps">The budget. The search is aborted after this many steps.</param>
-    public RouteSearch(in Envelope envelope, long maxSteps)
+    public RouteSearch(in Envelope envelope, long maxSteps, ClusterFeatures features)
     {
-        (_envelope, _maxSteps) = (envelope, maxSteps);
+        _envelope = envelope;
+        _maxSteps = maxSteps;
+        Features = features;
         RoutingKeys = [envelope.RoutingKey];
         if (envelope.HasMoreKeys)
         {
@@ -25,7 +26,12 @@ internal sealed class RouteSearch
         }
     }
 
+    public ClusterFeatures Features { get; }
+
     public List<Utf8Text> RoutingKeys { get; }
+
+    /// <summary>The headers that exchanges see, by name. They are read on first use.</summary>
+    public Dictionary<Utf8Text, Field> Headers => field ??= Read();
 
     /// <summary>The routing key that is being matched against the current exchange.</summary>
     public Utf8Text RoutingKey { get; private set; }
@@ -88,9 +94,8 @@ internal sealed class RouteSearch
     /// <summary>Whether the message has a header with the field's name and a matching value.</summary>
     public bool HasHeader(Field field)
     {
-        _headers ??= Read();
         TrySpend(Work.Comparison + ((field.Name.Length + field.Value.Length) / Work.BytesPerStep));
-        return _headers.TryGetValue(new Utf8Text(field.Name), out Field header) && HeadersPattern.IsMet(field, header);
+        return Headers.TryGetValue(new Utf8Text(field.Name), out Field header) && HeadersPattern.IsMet(field, header);
     }
 
     /// <summary>The bytes that a hash exchange hashes; empty if the message lacks the header or the property.</summary>
@@ -99,7 +104,7 @@ internal sealed class RouteSearch
         if (key.Header is { } name)
         {
             TrySpend(name.Bytes.Length / Work.BytesPerStep);
-            return (_headers ??= Read()).TryGetValue(name, out Field header) ? HashKey.BytesOf(header) : default;
+            return Headers.TryGetValue(name, out Field header) ? HashKey.BytesOf(header) : default;
         }
 
         return key.Property is null ? RoutingKey.Bytes : key.BytesOf(Properties);

@@ -80,7 +80,7 @@ internal sealed class Router(EngineState state)
         (long maxSteps, bool needsHeaders, long delayMs) = (Math.Min(budget, state.Limits.MaxWorkPerRequest), false, 0);
         if (envelope.HasMoreKeys || !_cache.TryGetValue((first!.Id, envelope.RoutingKey, envelope.MayWait), out Found found))
         {
-            var search = new RouteSearch(envelope, maxSteps);
+            var search = new RouteSearch(envelope, maxSteps, state.Features);
             Queue[] all = first is null ? FindByName(envelope.VirtualHost, search) : Search(first, search);
             found = new Found(all, TakeSubscriptions(envelope.RoutingKey), search.Steps);
             needsHeaders = search.HasReadHeaders && envelope.Properties is null && found.Steps <= maxSteps;

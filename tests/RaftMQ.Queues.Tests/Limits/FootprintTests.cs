@@ -196,6 +196,28 @@ public sealed class FootprintTests
         _engine.MemoryBytes.ShouldBeInRange(taken, 2 * taken);
     }
 
+    [Theory]
+    [InlineData("all", 1)]
+    [InlineData("all", 2)]
+    [InlineData("all", 33)]
+    [InlineData("any", 5)]
+    [InlineData("any", 8)]
+    public void The_engine_estimates_the_memory_of_the_index_of_headers(string match, int conditions)
+    {
+        Fill(queues: 1, messages: 0, held: 0, keys: 0, consumers: 0);
+        long before = GC.GetTotalMemory(forceFullCollection: true) - _engine.MemoryBytes;
+
+        Send(5_000, i => Request.Encode(new Bind(0, Utf8Text.Of("amq.headers"), new Utf8Text(Name(0).Utf8), default)
+        {
+            Arguments = FieldTable.Of(
+                [new("x-match", match), new($"{i}", true), .. Enumerable.Range(1, conditions - 1).Select(Condition)]),
+        }));
+
+        GC.GetTotalMemory(forceFullCollection: true).ShouldBeLessThan(before + _engine.MemoryBytes);
+
+        static KeyValuePair<string, object?> Condition(int number) => new($"{(char)('A' + number)}", true);
+    }
+
     [Fact]
     public void The_engine_estimates_the_memory_of_prefetch_pools()
     {
