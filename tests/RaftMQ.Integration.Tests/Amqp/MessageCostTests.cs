@@ -101,6 +101,28 @@ public sealed class MessageCostTests : IDisposable
         entries.Count.ShouldBe(Messages);
     }
 
+    /// <summary>Only a link with credit must be stopped before its messages return, or it would get them again.</summary>
+    [Fact]
+    public async Task The_detach_of_a_link_without_credit_needs_one_entry()
+    {
+        await using TestCluster cluster = await TestCluster.StartWithAsync(3, WithoutTimeouts, _folder.FullName);
+        using RawAmqp10Client client = await OpenAmqp10Async(cluster);
+        RawSession session = await client.BeginAsync();
+        RawLink unused = await session.AttachReceiverAsync("/queues/q");
+        RawLink drained = await session.ReceiverAsync("/queues/q", credit: 5);
+        RawLink waiting = await session.ReceiverAsync("/queues/q", credit: 5);
+        await drained.FlowAsync(5, ("drain", true));
+        await drained.ExpectAsync("flow");
+        await session.AttachReceiverAsync("/queues/q");
+        ConcurrentDictionary<LogIndex, int> entries = WatchEntries(cluster);
+
+        await unused.DetachAsync();
+        await drained.DetachAsync();
+        entries.Count.ShouldBe(2);
+        await waiting.DetachAsync();
+        entries.Count.ShouldBe(4);
+    }
+
     [Fact]
     public async Task Declarations_of_what_exists_need_no_entry_and_an_acknowledgement_shares_that_of_the_next_get()
     {
