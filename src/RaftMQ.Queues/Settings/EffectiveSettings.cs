@@ -63,22 +63,14 @@ public sealed record SettingLayers(QueueDeclaration Declaration)
         Dictionary<string, Field> arguments = RabbitKey.Index(Declaration.Arguments);
         foreach ((SettingRow row, Field argument, long? value) in received.OwnArguments())
         {
-            bool isKnown = Declaration.HasPresets ? Overrides.Names(row.Setting)
-                : Declaration.Keys.Settings.TryGet(row.Setting, out long? present) && present == value;
-            if (!isKnown)
+            if (!Declaration.Keys.Settings.TryGet(row.Setting, out long? present) || present != value)
             {
                 changes.Set(row.Setting, value);
                 arguments[Encoding.UTF8.GetString(argument.Name.Span)] = argument;
             }
         }
 
-        if (changes.IsEmpty)
-        {
-            return this;
-        }
-
-        // A declaration with presets stores no arguments.
-        return Declaration.HasPresets ? With(changes) : this with { Declaration = Declaration.With(arguments.Values) };
+        return changes.IsEmpty ? this : this with { Declaration = Declaration.With(FieldTable.Join(arguments.Values)) };
     }
 
     /// <inheritdoc cref="EffectiveSettings.LongestRetryDelayMs"/>

@@ -39,8 +39,11 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
     /// <summary>What the arguments and flags set.</summary>
     internal KeySettings Keys => field ??= ReadKeys();
 
-    /// <summary>The bytes of the arguments. Declarations with presets are shared, so they have none of their own.</summary>
-    internal int TextBytes => HasPresets ? 0 : arguments.Encoded.Length;
+    /// <summary>Whether this object is from <see cref="WithPresets"/>. All queues share it, so it counts as no memory.</summary>
+    internal bool IsShared => ReferenceEquals(this, WithPresets(type));
+
+    /// <summary>The bytes of the arguments that are stored for each queue.</summary>
+    internal int TextBytes => IsShared ? 0 : arguments.Encoded.Length;
 
     /// <summary>
     /// The steps of <see cref="Work"/> for reading or comparing the arguments. One step per byte is enough, because a field has
@@ -139,7 +142,7 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
 
     public override int GetHashCode() => Identity.GetHashCode();
 
-    public override string ToString() => $"{type}: {(HasPresets ? "presets" : Keys.Settings)}";
+    public override string ToString() => $"{type}: {(HasPresets ? "presets " : "")}{Keys.Settings}".TrimEnd();
 
     /// <summary>The valid arguments that only RaftMQ knows, each with the value that it gives to its setting.</summary>
     internal IEnumerable<(SettingRow Row, Field Argument, long? Value)> OwnArguments()
@@ -155,15 +158,19 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
         }
     }
 
-    internal QueueDeclaration With(IEnumerable<Field> other) => new(type, FieldTable.Join(other), durable, autoDelete);
+    internal QueueDeclaration With(FieldTable other) => new(type, other, durable, autoDelete) { HasPresets = HasPresets };
 
     internal void Write(PayloadWriter writer)
     {
         writer.Byte((byte)type);
-        writer.Flag(HasPresets);
-        if (!HasPresets)
+        writer.Flags(HasPresets, HasPresets && !IsShared);
+        if (!IsShared)
         {
             writer.Table(arguments);
+        }
+
+        if (!HasPresets)
+        {
             writer.Flag(durable);
             writer.Flag(autoDelete);
         }
@@ -172,7 +179,14 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
     internal static QueueDeclaration Read(ref PayloadReader reader)
     {
         var type = (QueueType)reader.Number((long)QueueType.Stream);
-        return reader.Flag() ? WithPresets(type) : new(type, reader.Table(MaxArgumentBytes), reader.Flag(), reader.Flag());
+        (bool hasPresets, bool hasOwnArguments) = reader.Flags();
+        reader.Require(hasPresets || !hasOwnArguments);
+        if (!hasPresets)
+        {
+            return new(type, reader.Table(MaxArgumentBytes), reader.Flag(), reader.Flag());
+        }
+
+        return hasOwnArguments ? WithPresets(type).With(reader.Table(MaxArgumentBytes)) : WithPresets(type);
     }
 
     private object Identity => (type, HasPresets, durable, autoDelete, new Utf8Text(arguments.Encoded));

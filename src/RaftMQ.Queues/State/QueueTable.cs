@@ -243,7 +243,7 @@ internal sealed class QueueTable(EngineMemory memory)
 
     public static int MemoryBytesOf(QueueName name, SettingLayers layers, QueueRole role = QueueRole.Ordinary) =>
         Footprint.Queue + NameBytesOf(name, layers) + (role == QueueRole.Session ? Footprint.Claim : 0)
-        + (layers.Declaration.HasPresets ? 0 : Footprint.QueueArguments + layers.Declaration.TextBytes)
+        + (layers.Declaration.IsShared ? 0 : Footprint.QueueArguments + layers.Declaration.TextBytes)
         + (layers.Overrides.IsEmpty ? 0 : Footprint.QueueSettings + (layers.Overrides.Count * Footprint.QueueSetting));
 
     /// <summary>Adds a queue without its contents to the usage of its virtual host (1), or subtracts it (−1).</summary>

@@ -1,5 +1,4 @@
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;

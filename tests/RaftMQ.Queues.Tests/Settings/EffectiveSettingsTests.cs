@@ -264,6 +264,20 @@ public sealed class EffectiveSettingsTests
         (engine.Queue("a").Settings.DeduplicationWindowMs, engine.Queue("a").Settings.MaxPerGroup).ShouldBe((9, 3));
     }
 
+    [Fact]
+    public void The_last_value_of_an_own_argument_applies_to_a_queue_with_presets()
+    {
+        var engine = new TestEngine();
+        var name = QueueName.Of("a");
+        engine.Do(new DeclareQueue(name, QueueDeclaration.WithPresets(Classic)));
+
+        engine.Do(new DeclareQueue(name, Written.Queue(Classic, "retry-delay=5")));
+        engine.Do(new DeclareQueue(name, Written.Queue(Classic, "retry-delay=7")));
+
+        engine.Queue("a").Settings.ShouldBe(QueueSettings.Default with { RetryDelayMs = 7 });
+        engine.Queue("a").Layers.Overrides.IsEmpty.ShouldBeTrue();
+    }
+
     private static QueueSettings Of(QueueType type, string arguments, string policy, string ofOperator = "") =>
         LayersOf(type, arguments, policy, ofOperator).ToSettings();
 

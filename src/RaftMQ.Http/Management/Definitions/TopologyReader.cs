@@ -208,12 +208,17 @@ internal sealed class TopologyReader
             Notes.Warn(item, $"the field type has no effect, as in RabbitMQ; use the argument {QueueDeclaration.TypeArgument}");
         }
 
-        var withPresets = QueueDeclaration.WithPresets(declaration.Type);
-        return !fields.Flag(DefinitionExport.Presets) ? declaration
-            : DifferenceOf(withPresets, declaration) is null ? withPresets
-            : throw ImportPlan.Invalid(
-                $"a queue with {DefinitionExport.Presets} must be durable, and may have no argument except its type",
-                $"use {QueueJson.Overrides} for its settings");
+        return fields.Flag(DefinitionExport.Presets) ? WithPresets(declaration) : declaration;
+    }
+
+    /// <summary>Such a queue has RaftMQ's own arguments if an AMQP client has declared it again.</summary>
+    private QueueDeclaration WithPresets(QueueDeclaration declaration)
+    {
+        var layers = new SettingLayers(QueueDeclaration.WithPresets(declaration.Type));
+        layers = _plan.Session.Features.RedeclaresOwnArguments ? layers.After(declaration, out _) : layers;
+        return DifferenceOf(layers.Declaration, declaration) is null ? layers.Declaration : throw ImportPlan.Invalid(
+            $"a queue with {DefinitionExport.Presets} must be durable, and may have none of RabbitMQ's arguments except its type",
+            $"use {QueueJson.Overrides} for its settings");
     }
 
     private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) =>

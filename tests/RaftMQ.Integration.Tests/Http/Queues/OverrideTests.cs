@@ -64,6 +64,9 @@ public sealed class OverrideTests
         await first.Put(Declared, Declaration);
         await first.Patch(Jobs, """{"maxMessages":null,"deadLetterQueue":"own"}""");
         await first.Put("/v1/queues/own", """{"type":"quorum","maxFailures":3}""");
+        const string OwnArgument = """{"durable":true,"arguments":{"x-queue-type":"quorum","x-retry-delay":7}}""";
+        (await first.Put("/api/queues/%2F/own", OwnArgument)).Status.ShouldBe(204);
+        (await first.Get("/v1/queues/own")).Body.ShouldContain("\"retryDelayMs\":7,");
 
         (await second.Post("/api/definitions", (await first.Get("/api/definitions")).Body)).Status.ShouldBe(204);
 
