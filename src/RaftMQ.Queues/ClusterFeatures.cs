@@ -21,6 +21,9 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether the trash follows its <see cref="EvictionOrder"/>. Version 3 evicts the oldest entry.</summary>
     public bool EvictsByGain => Version >= 4;
 
+    /// <summary>Whether an entry of the trash remembers that it was kept before its eviction.</summary>
+    public bool MarksEvictions => Version >= 4;
+
     /// <summary>Whether a permanent purge or deletion also erases the earlier entries of its queue from the trash.</summary>
     public bool ErasesEarlierEntries => Version >= 4;
 

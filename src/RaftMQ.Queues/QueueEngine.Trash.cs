@@ -32,7 +32,7 @@ public sealed partial class QueueEngine
             }
             else
             {
-                _state.Trash.Evict(entry, TrashState.Evicted);
+                _state.Trash.Evict(entry, TrashState.Evicted, _state.Features);
             }
         }
     }

@@ -52,9 +52,16 @@ internal ref struct PayloadReader
     /// <summary>Reads two flags from one byte.</summary>
     public (bool First, bool Second) Flags()
     {
+        (bool first, bool second, bool third) = ThreeFlags();
+        Require(!third);
+        return (first, second);
+    }
+
+    public (bool First, bool Second, bool Third) ThreeFlags()
+    {
         byte value = Byte();
-        Require(value <= 3);
-        return ((value & 1) != 0, (value & 2) != 0);
+        Require(value <= 7);
+        return ((value & 1) != 0, (value & 2) != 0, (value & 4) != 0);
     }
 
     /// <summary>Reads a number from 0 to <paramref name="max"/>.</summary>

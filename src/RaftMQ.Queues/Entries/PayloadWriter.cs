@@ -87,7 +87,8 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     public void Flag(bool value) => Byte(value ? (byte)1 : (byte)0);
 
-    public void Flags(bool first, bool second) => Byte((byte)((first ? 1 : 0) | (second ? 2 : 0)));
+    public void Flags(bool first, bool second, bool third = false) =>
+        Byte((byte)((first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0)));
 
     /// <summary>Writes a number that is not negative.</summary>
     public void Number(long value)

@@ -431,7 +431,7 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
             return;
         }
 
-        Trash.Evict(entry, isOff ? TrashState.NotTaken : TrashState.Evicted);
+        Trash.Evict(entry, isOff ? TrashState.NotTaken : TrashState.Evicted, state.Features);
         LimitNotices(entry.Removal.Queue.VirtualHost, entry);
     }
 

@@ -27,7 +27,7 @@ internal sealed class TrashEntry(uint id, Removal removal)
     /// </summary>
     public bool IsUnloaded { get; set; }
 
-    /// <summary>Whether this process has evicted the entry after it was kept. Not replicated.</summary>
+    /// <summary>Whether the entry was evicted after it was kept. Always false before cluster version 4.</summary>
     public bool WasEvictedEarly { get; set; }
 
     /// <summary>About what an eviction frees of <see cref="TrashUse.MemoryBytes"/>. The entry must be kept.</summary>
@@ -61,7 +61,7 @@ internal sealed class TrashEntry(uint id, Removal removal)
     /// <summary>The <see cref="QueueEvent.Trash"/> of a message that the entry takes now.</summary>
     public uint IdIfKept => Queue is null ? 0 : id;
 
-    public TrashRecord Record => new(id, removal, State, IsOpen, IsPackable, Lost, Restored);
+    public TrashRecord Record => new(id, removal, State, IsOpen, IsPackable, WasEvictedEarly, Lost, Restored);
 
     /// <summary>Call this before a rule reads or changes single messages.</summary>
     /// <exception cref="TrashNotLoadedException">The entry <see cref="IsUnloaded"/>.</exception>
@@ -76,7 +76,7 @@ internal sealed class TrashEntry(uint id, Removal removal)
 
 /// <summary>The scalars of a <see cref="TrashEntry"/>.</summary>
 internal readonly record struct TrashRecord(
-    uint Id, Removal Removal, TrashState State, bool IsOpen, bool IsPackable, long Lost, long Restored)
+    uint Id, Removal Removal, TrashState State, bool IsOpen, bool IsPackable, bool WasEvictedEarly, long Lost, long Restored)
 {
     /// <summary>An upper bound for the encoded size with the numbers that follow. No address needs all its 255 bytes.</summary>
     public const int MaxEncodedBytes = Removal.MaxEncodedBytes + 32;
@@ -86,7 +86,7 @@ internal readonly record struct TrashRecord(
         writer.Number(Id);
         Removal.Write(writer);
         writer.Number((long)State);
-        writer.Flags(IsOpen, IsPackable);
+        writer.Flags(IsOpen, IsPackable, WasEvictedEarly);
         writer.Number(Lost);
         writer.Number(Restored);
     }
@@ -96,12 +96,20 @@ internal readonly record struct TrashRecord(
         uint id = reader.SmallNumber();
         Removal removal = Removal.Read(ref reader);
         var state = (TrashState)reader.Number((long)TrashState.NotTaken);
-        (bool isOpen, bool isPackable) = reader.Flags();
-        return new(id, removal, state, isOpen, isPackable, reader.Number(long.MaxValue), reader.Number(long.MaxValue));
+        (bool isOpen, bool isPackable, bool wasEvictedEarly) = reader.ThreeFlags();
+        long lost = reader.Number(long.MaxValue);
+        return new(id, removal, state, isOpen, isPackable, wasEvictedEarly, lost, Restored: reader.Number(long.MaxValue));
     }
 
-    public TrashEntry Restore() =>
-        new(Id, Removal) { State = State, IsOpen = IsOpen, IsPackable = IsPackable, Lost = Lost, Restored = Restored };
+    public TrashEntry Restore() => new(Id, Removal)
+    {
+        State = State,
+        IsOpen = IsOpen,
+        IsPackable = IsPackable,
+        WasEvictedEarly = WasEvictedEarly,
+        Lost = Lost,
+        Restored = Restored,
+    };
 }
 
 /// <summary>The bindings of a deleted queue. They name their exchanges, which may be deleted, too. Immutable.</summary>

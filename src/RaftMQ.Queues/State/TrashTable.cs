@@ -139,12 +139,12 @@ internal sealed class TrashTable
     }
 
     /// <summary>Removes the queue of an entry in constant time. The entry stays as a notice of the loss.</summary>
-    public void Evict(TrashEntry entry, TrashState state)
+    public void Evict(TrashEntry entry, TrashState state, ClusterFeatures features)
     {
         entry.Lost += entry.Queue!.Messages.Count;
         DropQueue(entry);
         entry.State = state;
-        entry.WasEvictedEarly = state == TrashState.Evicted;
+        entry.WasEvictedEarly = state == TrashState.Evicted && features.MarksEvictions;
         Of(entry.Removal.Queue.VirtualHost)!.Notices.Add(entry.Id);
         MarkChanged(entry);
     }

@@ -4,6 +4,7 @@ using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Rules;
@@ -48,6 +49,23 @@ public sealed class TrashingTests
         // The eviction comes while the publisher is far from its limit.
         (Entries.Single().State, Entries.Single().Lost).ShouldBe((TrashState.Evicted, withoutTrash / 2));
         ((withoutTrash / 2) + Fill(Orders, int.MaxValue)).ShouldBe(withoutTrash);
+    }
+
+    [Fact]
+    public void A_snapshot_keeps_which_entries_were_evicted_after_they_were_kept()
+    {
+        _engine.Declare("orders");
+        FillAndPurge(Orders, 40);
+        Limit(EngineLimit.MaxTrashBytes, 1);
+        _engine.Wait(1);
+        FillAndPurge(Orders, 40);
+
+        using EngineSnapshot snapshot = _engine.Engine.Capture();
+        IEnumerable<ReadOnlyMemory<byte>> chunks = snapshot.Encode(1_000).Select(chunk => (ReadOnlyMemory<byte>)chunk.ToArray());
+        var restored = QueueEngine.Restore(chunks, _engine.Engine.StateHash, _engine.Engine.Features);
+
+        restored.State.Trash.InOrder.Select(entry => (entry.State, entry.WasEvictedEarly))
+            .ShouldBe([(TrashState.Evicted, true), (TrashState.Evicted, false)]);
     }
 
     [Fact]
