@@ -71,6 +71,7 @@ internal sealed class MigrationRun(RemoteBroker source, RemoteBroker target, Mig
             throw new CommandFailedException(ExitCode.Configuration, $"--queue: the source has no queue '{unknown}'");
         }
 
+        await RequireWholeExportAsync(stop);
         ImportReport definitions = await _definitions.CopyAsync(stop);
         output.Imported(definitions);
         if (!definitions.Accepted && !options.IsDryRun)
@@ -80,7 +81,6 @@ internal sealed class MigrationRun(RemoteBroker source, RemoteBroker target, Mig
 
         await TrackAsync(queues, stop);
         await WarnOfTokensAsync(stop);
-        await WarnOfExportAsync(stop);
         WarnOfSettings([.. queues.Where(queue => queue.CanMove)]);
         await (options.IsDryRun ? ForEachMoveAsync(move => move.InspectAsync()) : MoveAsync());
         return await ReportAsync(definitions);
@@ -187,14 +187,16 @@ internal sealed class MigrationRun(RemoteBroker source, RemoteBroker target, Mig
         }
     }
 
-    private async Task WarnOfExportAsync(CancellationToken stop)
+    /// <summary>Without the queues and their bindings, the target would drop what the clients publish after the switch.</summary>
+    private async Task RequireWholeExportAsync(CancellationToken stop)
     {
         if (!source.IsRaftMq
             && (await source.GetAsync("api/overview", stop))?["disable_stats"]?.GetValueKind() == JsonValueKind.True)
         {
-            _warnings.Add(
-                "queues and their bindings may NOT have been copied, because RabbitMQ does not export them while its statistics "
-                + "are off; turn the statistics on (management.disable_stats = false), and repeat the command");
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                "nothing was copied, because RabbitMQ exports no queues and bindings while its statistics are off; turn the "
+                + "statistics on (management.disable_stats = false), and repeat the command");
         }
     }
 

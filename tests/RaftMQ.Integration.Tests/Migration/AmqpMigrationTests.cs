@@ -5,6 +5,7 @@ using RaftMQ.Migration;
 using RaftMQ.Migration.Brokers;
 using RaftMQ.Migration.Republishing;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Server;
 
 namespace RaftMQ.Integration.Tests.Migration;
 
@@ -51,14 +52,16 @@ public sealed class AmqpMigrationTests : MigrationTests
         report.Left.ShouldHaveSingleItem().Why.ShouldContain("rabbit@other is not running");
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_source_without_statistics_gets_a_warning_about_its_export(bool isOff)
+    [Fact]
+    public async Task A_source_is_refused_while_its_statistics_are_off_because_its_export_lacks_the_queues()
     {
+        bool isOff = true;
         Source.EditResponse = (path, json) => (path == "/api/overview" ? json : new JsonObject())["disable_stats"] = isOff;
 
-        (await RunAsync()).Warnings.Any(text => text.Contains("statistics are off", StringComparison.Ordinal)).ShouldBe(isOff);
+        (await Should.ThrowAsync<CommandFailedException>(() => RunAsync())).Message.ShouldContain("statistics are off");
+
+        isOff = false;
+        (await RunAsync()).SourceIsEmpty.ShouldBeTrue();
     }
 
     [Fact]
