@@ -12,8 +12,16 @@ internal sealed partial class PublishPipeline
     /// <summary>The messages that have used the headroom since the last settlement.</summary>
     private int _unpaid;
 
+    /// <summary>How many more messages may use the headroom without a settlement.</summary>
+    public int MaxUnpaid => Math.Max(0, (ResultsPerInput * Inputs) - _unpaid);
+
+    private int Inputs => _session.Client.HeldDeliveries + Held.Count;
+
     /// <summary>Call this when a delivery is settled or returned.</summary>
     public void OnSettled() => _unpaid = 0;
+
+    /// <summary>Call this when messages were stored that were allowed to use the headroom.</summary>
+    public void OnUsedHeadroom(int messages) => _unpaid += messages;
 
     /// <summary>Pauses a list from its first refused message on, and ends when no message is paused any more.</summary>
     /// <param name="shortage">What the broker lacks; null if the messages were refused only because of a stale epoch.</param>
@@ -80,12 +88,11 @@ internal sealed partial class PublishPipeline
 
     private ValueTask<Retry> ChooseRetryAsync(PausedPublishes paused, RetryPace pace)
     {
-        int inputs = _session.Client.HeldDeliveries + Held.Count;
-        bool isWorker = _session.Features.HasHeadroom && inputs > 0;
+        bool isWorker = _session.Features.HasHeadroom && Inputs > 0;
         int wanted = _reporter.CountWanted(Math.Min(paused.Count, isWorker ? RetryPace.MaxOfWorker : 1));
         var check = new SpaceCheck(_session, paused.Sizes(wanted), Held.AcceptsAfter(_reporter.Reported), isWorker)
         {
-            MaxUnpaid = Math.Max(0, (ResultsPerInput * inputs) - _unpaid),
+            MaxUnpaid = MaxUnpaid,
         };
         return _pause.ReadAsync(check, pace.MaxMessages);
     }
@@ -122,7 +129,7 @@ internal sealed partial class PublishPipeline
         int done = isOfLaterMessage ? 0 : _reporter.Report(publishes, result, isRetry: true, out shortage);
         _reporter.Flush();
         paused.Remove(done);
-        _unpaid += retry.Accepts is null ? 0 : done;
+        OnUsedHeadroom(retry.Accepts is null ? 0 : done);
         pace.OnAttempt(publishes.Length, done, shortage, result);
         _changed.Pulse();
     }

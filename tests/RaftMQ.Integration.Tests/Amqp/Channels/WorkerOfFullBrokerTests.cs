@@ -137,16 +137,39 @@ public sealed class WorkerOfFullBrokerTests : ChannelTest
     }
 
     [Fact]
+    public async Task Commits_without_an_ack_get_four_places_of_the_headroom_for_each_delivery()
+    {
+        await FillJobsAsync();
+        ulong job = (await Channel.BasicGetAsync("in", autoAck: false))!.DeliveryTag;
+        await FillOutputAsync();
+        IChannel results = await Connection.CreateChannelAsync();
+        await results.TxSelectAsync();
+
+        await CommitResultsAsync(4).WaitAsync(TestCluster.Patience);
+        await Channel.BasicAckAsync(job, multiple: false);
+        await Channel.BasicGetAsync("in", autoAck: false);
+        Task committed = CommitResultsAsync(5);
+
+        await TestCluster.EventuallyAsync(() => Cluster.Clients.All.Any(client => client.IsBlocked) || committed.IsCompleted);
+        (await CountAsync("out")).ShouldBe(208 - Jobs);
+        await LimitHostAsync(Resource.Messages, 1_000);
+        await committed;
+
+        async Task CommitResultsAsync(int count)
+        {
+            for (int i = 0; i < count; i++)
+            {
+                await results.BasicPublishAsync("", "out", new byte[1]);
+                await results.TxCommitAsync();
+            }
+        }
+    }
+
+    [Fact]
     public async Task A_worker_gets_the_headroom_again_after_its_channel_has_closed_without_an_ack()
     {
         await FillJobsAsync();
-        await LimitHostAsync(Resource.Messages, 200);
-        for (int i = Jobs; i < 200; i++)
-        {
-            await Channel.BasicPublishAsync("", "out", new byte[1]);
-        }
-
-        await WhenStoredAsync(inputs: Jobs, results: 200 - Jobs);
+        await FillOutputAsync();
         for (int attempt = 0; attempt < 2; attempt++)
         {
             await using IChannel worker = await Connection.CreateChannelAsync(new CreateChannelOptions(true, true));
@@ -281,6 +304,18 @@ public sealed class WorkerOfFullBrokerTests : ChannelTest
         }
 
         await WhenReadyAsync("in", Jobs);
+    }
+
+    /// <summary>Fills the virtual host up to a limit of 200 messages. The headroom then has ten places.</summary>
+    private async Task FillOutputAsync()
+    {
+        await LimitHostAsync(Resource.Messages, 200);
+        for (int i = Jobs; i < 200; i++)
+        {
+            await Channel.BasicPublishAsync("", "out", new byte[1]);
+        }
+
+        await WhenStoredAsync(inputs: Jobs, results: 200 - Jobs);
     }
 
     /// <returns>The channel for the results.</returns>
