@@ -112,6 +112,8 @@ public sealed partial class GuardedFolder(PhysicalFileSystem files, int maxOpenF
 
     public long LengthOf(string name) => WhenWhole(() => files.LengthOf(name));
 
+    public bool CopiesOnWrite(string name) => WhenWhole(() => files.CopiesOnWrite(name));
+
     public IFile Open(string name)
     {
         lock (_gate)

@@ -30,6 +30,8 @@ internal sealed class SharedFileSystem(IFileSystem files) : IFileSystem
 
     public long LengthOf(string name) => files.LengthOf(name);
 
+    public bool CopiesOnWrite(string name) => files.CopiesOnWrite(name);
+
     public IFile Open(string name) => Locked(() => new SharedFile(files.Open(name), _gate));
 
     public IFile Create(string name) => Locked(() => new SharedFile(files.Create(name), _gate));

@@ -76,6 +76,8 @@ public sealed class BudgetedFileSystem : IFileSystem
 
     public long LengthOf(string name) => _files.LengthOf(name);
 
+    public bool CopiesOnWrite(string name) => _files.CopiesOnWrite(name);
+
     public IFile Open(string name)
     {
         IFile file = _files.Open(name);

@@ -46,6 +46,9 @@ public interface IFileSystem
         return file.Length;
     }
 
+    /// <summary>Whether overwriting a file needs new space. That is so on btrfs for the files of releases before 0.4.0.</summary>
+    bool CopiesOnWrite(string name) => false;
+
     /// <summary>Opens an existing file for reading and writing.</summary>
     IFile Open(string name);
 

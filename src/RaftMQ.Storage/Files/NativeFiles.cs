@@ -201,6 +201,21 @@ internal static partial class NativeFiles
         }
     }
 
+    public static bool IsBtrfs(string path)
+    {
+        // struct statfs begins with f_type.
+        const ulong BtrfsMagic = 0x9123683E;
+        Span<ulong> words = stackalloc ulong[32];
+        return OperatingSystem.IsLinux() && statfs(path, words) == 0 && words[0] == BtrfsMagic;
+    }
+
+    /// <summary>Whether a file on btrfs lacks the flag that <see cref="Allocate"/> sets.</summary>
+    public static bool CopiesOnWrite(SafeFileHandle handle)
+    {
+        int flags = 0;
+        return ioctl(handle, GetFlags, ref flags) == 0 && (flags & NoCopyOnWrite) == 0;
+    }
+
     /// <summary>Makes the creation, renaming and deletion of files in a folder durable.</summary>
     public static void SyncFolder(string path)
     {
@@ -264,6 +279,9 @@ internal static partial class NativeFiles
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int statvfs(string path, Span<ulong> result);
+
+    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int statfs(string path, Span<ulong> result);
 
     [LibraryImport("libc")]
     private static partial int posix_fadvise(SafeFileHandle file, long offset, long length, int advice);

@@ -57,6 +57,17 @@ public sealed class PhysicalFileSystem : IFileSystem
 
     public long LengthOf(string name) => new FileInfo(PathOf(name)).Length;
 
+    public bool CopiesOnWrite(string name)
+    {
+        if (!NativeFiles.IsBtrfs(_path))
+        {
+            return false;
+        }
+
+        using var file = new PhysicalFile(PathOf(name), FileMode.Open, FileAccess.Read);
+        return file.CopiesOnWrite;
+    }
+
     public IFile Open(string name) =>
         new PhysicalFile(PathOf(name), FileMode.Open, _isReadOnly ? FileAccess.Read : FileAccess.ReadWrite);
 
@@ -222,6 +233,8 @@ public sealed class PhysicalFileSystem : IFileSystem
         public void SyncData() => NativeFiles.SyncData(_handle);
 
         public void Prefetch(long offset, int length) => NativeFiles.Prefetch(_handle, offset, length);
+
+        public bool CopiesOnWrite => NativeFiles.CopiesOnWrite(_handle);
 
         public void Evict() => NativeFiles.Evict(_handle);
 

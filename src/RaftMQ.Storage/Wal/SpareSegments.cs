@@ -137,7 +137,7 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     {
         try
         {
-            if (bytes == options.SegmentBytes && MayKeep(_freed.Count + 1))
+            if (bytes == options.SegmentBytes && MayKeep(_freed.Count + 1) && !files.CopiesOnWrite(name))
             {
                 string spare = NextName();
                 files.Rename(name, spare);
@@ -145,9 +145,9 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
                 return;
             }
         }
-        catch (DiskFullException)
+        catch (Exception lack) when (lack is DiskFullException or TooManyOpenFilesException)
         {
-            // Even a new name may need space. Deleting the file needs none.
+            // Even a new name may need space. Deleting the file needs neither space nor a descriptor.
         }
 
         files.Delete(name);

@@ -47,6 +47,19 @@ public sealed class OddFileSystemTests
         disk.FreeBytes.ShouldBeLessThan(bytes.Length);
     }
 
+    [SlowFact]
+    public void A_file_on_btrfs_that_an_older_release_has_created_is_recognised()
+    {
+        using var disk = MountedDisk.InFile(256 * 1024 * 1024, "btrfs");
+        var files = new PhysicalFileSystem(Path.Combine(disk.Path, "data"));
+        File.WriteAllBytes(Path.Combine(files.Description, "old"), new byte[4_096]);
+        using IFile allocated = files.Create("new");
+
+        allocated.Allocate(4_096);
+
+        (files.CopiesOnWrite("old"), files.CopiesOnWrite("new")).ShouldBe((true, false));
+    }
+
     private static ServeCluster WithLibrary(params string[] options)
     {
         Needs.Linux("LD_PRELOAD");

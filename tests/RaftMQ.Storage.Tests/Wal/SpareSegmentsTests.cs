@@ -39,6 +39,18 @@ public sealed class SpareSegmentsTests
     }
 
     [Fact]
+    public void A_freed_file_that_cannot_be_overwritten_in_place_is_not_reused()
+    {
+        var folder = new CompactedLog(new SimulatedDisk(2) { HasCopyOnWrite = true }) { ReusesFiles = true };
+        const int ReserveAndReady = 2;
+
+        PassTraffic(folder, rounds: 1, entries: 300, bytes: 3_000);
+        folder.Snapshot();
+
+        folder.FileNames(".spare").Length.ShouldBe(ReserveAndReady);
+    }
+
+    [Fact]
     public void Freed_files_are_deleted_when_the_disk_gets_full()
     {
         var folder = new CompactedLog(new SimulatedDisk(3)) { ReusesFiles = true };

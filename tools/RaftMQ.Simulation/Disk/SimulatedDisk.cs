@@ -173,6 +173,11 @@ public sealed partial class SimulatedDisk : IFileSystem
     public IReadOnlyList<string> List() => [.. _names.Keys];
 
     /// <inheritdoc/>
+    /// <summary>Whether all files are like those of an older release on btrfs.</summary>
+    public bool HasCopyOnWrite { get; set; }
+
+    public bool CopiesOnWrite(string name) => HasCopyOnWrite;
+
     public IFile Open(string name) =>
         _names.TryGetValue(name, out SimulatedFile? file) ? new Handle(this, file)
         : throw new IOException($"there is no file {name}");
