@@ -58,7 +58,7 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
             RequireAddress(listener.Address, listener.Kind.Key);
         }
 
-        RequireAddress(plan.Peers.Listen!, Settings.PeerListen);
+        bool isPeerPortFree = RequireAddress(plan.Peers.Listen!, Settings.PeerListen);
         if (InForce is not null && PeerPortOf(InForce) == InForce.Peers.Listen?.Port && PeerPortOf(plan) is { } port
             && port != plan.Peers.Listen!.Port)
         {
@@ -68,6 +68,14 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
         }
 
         bool hasData = RequireOwnData(plan);
+        if (!hasData && !isPeerPortFree && InForce is null)
+        {
+            throw new CommandFailedException(
+                ExitCode.DataRefused,
+                $"{plan.DataFolder} has no data of a node, but a program already listens on {plan.Peers.Listen}; if that is this "
+                + "node, correct the data folder");
+        }
+
         int? version = running is null && hasData ? ReadClusterVersion(plan) : running?.Features.Version;
         if (version > 0 && plan.Node.Replica.Understands.Validate(version.Value) is { } tooNew)
         {
@@ -81,7 +89,8 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
         }
 
         await CheckDefinitionsAsync(plan, running, hasData, cancellation);
-        return loaded.Warnings.Concat(plan.ListenWarnings);
+        string[] ofFolder = hasData ? [] : [$"{plan.DataFolder} has no data of a node, so this would be a new node"];
+        return [.. loaded.Warnings, .. plan.ListenWarnings, .. ofFolder];
     }
 
     /// <summary>The port of the node's own address among the members. Behind a port mapping, it listens on another.</summary>
@@ -132,12 +141,14 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
     }
 
     /// <summary>Binds the address without listening, so that no client can connect.</summary>
-    private void RequireAddress(IPEndPoint address, string key)
+    /// <returns>False if the port is in use, perhaps by the running node.</returns>
+    private bool RequireAddress(IPEndPoint address, string key)
     {
         try
         {
             using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             socket.Bind(address);
+            return true;
         }
         catch (SocketException error) when (error.SocketErrorCode != SocketError.AddressAlreadyInUse || !MayBeOwn(address))
         {
@@ -146,6 +157,7 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
         catch (SocketException)
         {
             // The node releases this port when it stops.
+            return false;
         }
     }
 

@@ -36,6 +36,23 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
     }
 
     [SlowFact]
+    public async Task The_check_refuses_a_folder_without_data_only_beside_a_running_node()
+    {
+        ConfigurationFile file = ServeFile();
+        string mistyped = $"RAFTMQ_DATA_FOLDER={file.Path}.typo";
+        Process node = Start("serve", "--config", file.Path);
+        await UntilLeader();
+
+        (await CheckAsync()).ShouldBe(3);
+
+        await Stop(node);
+        await EndOf(node);
+        (await CheckAsync()).ShouldBe(0);
+
+        Task<int> CheckAsync() => EndOf(StartProgram("env", mistyped, ProgramPath, "serve", "--check", "--config", file.Path));
+    }
+
+    [SlowFact]
     public async Task The_cluster_version_rises_only_when_the_operator_stops_holding_it_back()
     {
         ConfigurationFile file = ServeFile();
