@@ -27,7 +27,21 @@ internal static class PreviewReport
             Refusing = all.Count(each => each.RefusesPublishes) is > 0 and var refusing ? refusing : null,
             Overdue = all.Count(each => each.OverdueWaitMs is not null) is > 0 and var overdue ? overdue : null,
         };
-        return response with { Summary = SummaryOf(response, all, preview.Stop) };
+        return response with { Summary = SummaryOf(response, all, preview.Stop) + NoteOnPrecedence(preview, session.Caller) };
+    }
+
+    /// <summary>Only one policy applies to a queue. An operator must not rely on a limit that has no effect.</summary>
+    private static string NoteOnPrecedence(Preview preview, Caller caller)
+    {
+        Utf8Text[] winners =
+        [
+            .. from match in preview.Effects?.Outranked ?? []
+               where caller.MaySee(match.Queue, match.OwningUser)
+               select match.Winner,
+        ];
+        return winners.Length == 0 ? ""
+            : $"; the policy has no effect on {Plural.Of(winners.Length, "matching queue")}, because another policy, such as "
+                + $"'{winners.CountBy(name => name).MaxBy(each => each.Value).Key}', takes precedence";
     }
 
     private static string SummaryOf(PreviewResponse totals, ObjectChange[] all, PreviewStop? stop)

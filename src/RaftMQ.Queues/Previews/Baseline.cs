@@ -27,6 +27,8 @@ internal sealed class Baseline(QueueEngine engine)
         Removal[] added = [.. kept.Where(entry => !_trash.ContainsKey(entry.Id)).Select(entry => entry.Removal)];
         ILookup<uint, long> trashed = kept.ToLookup(
             entry => entry.Removal.QueueId, entry => entry.Queue!.Messages.Count - _trash.GetValueOrDefault(entry.Id).Messages);
+        List<Difference<Policy>> policies =
+            Difference.Between(_policies, after.Policies(), each => (each.VirtualHost, each.Name, each.IsOperator));
         return new Effects
         {
             Queues =
@@ -37,7 +39,8 @@ internal sealed class Baseline(QueueEngine engine)
             ],
             Exchanges = Difference.Between(_exchanges, ExchangesOf(after), each => (each.VirtualHost, each.Name)),
             Bindings = Difference.Between(_bindings, after.Bindings(), each => each.Id),
-            Policies = Difference.Between(_policies, after.Policies(), each => (each.VirtualHost, each.Name, each.IsOperator)),
+            Policies = policies,
+            Outranked = policies is [{ After: { } policy }] ? [.. OutrankedMatchesOf(policy, existing)] : [],
             Offsets = [.. existing.SelectMany(OffsetsOf)],
             ErasedTrash = [.. ErasedIn(after)],
             RestorableObjects = added.Where(each => each is { IsOfWholeQueue: true, DeletedHost: null })
@@ -52,6 +55,20 @@ internal sealed class Baseline(QueueEngine engine)
 
     private static IEnumerable<Queue> QueuesOf(QueueEngine engine) =>
         engine.State.Queues.InOrder.Where(queue => queue.Traits.IsListed || queue.IsDelayQueue);
+
+    private static IEnumerable<OutrankedMatch> OutrankedMatchesOf(Policy policy, IEnumerable<Queue> queues)
+    {
+        foreach (Queue queue in queues.Where(queue => queue.Name.VirtualHost == policy.VirtualHost))
+        {
+            long steps = 0;
+            Policy? winner = policy.IsOperator ? queue.Layers.OperatorPolicy : queue.Layers.Policy;
+            if (winner is not null && winner.Name != policy.Name
+                && policy.Matches(RabbitKey.TargetOf(queue.Settings.Type), new Utf8Text(queue.Name.Utf8), ref steps))
+            {
+                yield return new OutrankedMatch(queue.Name, queue.OwningUser, winner.Name);
+            }
+        }
+    }
 
     private static IEnumerable<TrashEntry> KeptIn(QueueEngine engine) =>
         engine.State.Trash.InOrder.Where(entry => entry.Queue is not null);

@@ -12,6 +12,9 @@ public sealed record Effects
 
     public required IReadOnlyList<Difference<Policy>> Policies { get; init; }
 
+    /// <summary>If a single policy is set: the queues that it matches, but in which another policy takes precedence.</summary>
+    public required IReadOnlyList<OutrankedMatch> Outranked { get; init; }
+
     /// <summary>Only of the streams that exist in both states.</summary>
     public required IReadOnlyList<Difference<ReaderOffset>> Offsets { get; init; }
 
@@ -94,6 +97,10 @@ public sealed record QueueEffect(QueueInfo? Before, QueueInfo? After, long Dropp
     /// <summary>The number of messages before the change, in all states.</summary>
     public long Messages => Before is null ? 0 : Before.Counters.Published - Before.Counters.Departed;
 }
+
+/// <param name="OwningUser">See <see cref="QueueInfo.OwningUser"/>.</param>
+/// <param name="Winner">The name of the policy that applies to the queue.</param>
+public readonly record struct OutrankedMatch(QueueName Queue, ulong OwningUser, Utf8Text Winner);
 
 /// <summary>The stored offset of a named reader.</summary>
 public sealed record ReaderOffset(QueueName Stream, Utf8Text Reader, long Offset);

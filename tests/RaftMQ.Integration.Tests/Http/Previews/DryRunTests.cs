@@ -150,6 +150,20 @@ public sealed class DryRunTests : IAsyncLifetime
         _service.Node.State.ShouldBe(state);
     }
 
+    [Theory]
+    [InlineData(1, "; the policy has no effect on 2 matching queues, because another policy, such as 'old', takes precedence")]
+    [InlineData(9, "")]
+    public async Task A_preview_says_where_a_policy_matches_but_does_not_apply(int priority, string note)
+    {
+        await _service.Post(Definitions, """{"queues": [{"name": "a1"}, {"name": "a2"}, {"name": "a"}, {"name": "b3"}]}""");
+        await _service.Put("/v1/policies/old", $$"""{"pattern": "^a", "priority": 5, "settings": {{Small}} }""");
+
+        PreviewResponse preview = PreviewOf(await _service.Put(
+            "/v1/policies/new?dryRun=true", $$"""{"pattern": "[0-9]", "priority": {{priority}}, "settings": {{Small}} }"""));
+
+        preview.Summary.ShouldEndWith($"creates 1 policy{note}");
+    }
+
     [Fact]
     public async Task The_list_is_bounded_and_the_totals_are_not()
     {
