@@ -707,3 +707,20 @@ tests:
             exp_annotations:
               summary: "The last backup of mq is 1d 3h 0m 0s old"
               description: "Find out why the backup job has stopped, and run raftmq backup."
+
+  - name: A cluster has never written a backup
+    interval: 1m
+    input_series:
+      - {series: 'raftmq_node_ready{job="mq",instance="a"}', values: 1x1700}
+      - {series: 'raftmq_node_ready{job="saved",instance="a"}', values: 1x1700}
+      - {series: 'raftmq_node_ready{job="saved",instance="b"}', values: 1x1700}
+      - {series: 'raftmq_last_backup_timestamp_seconds{job="saved",instance="b"}', values: 0+60x1700}
+    alert_rule_test:
+      - {eval_time: 26h, alertname: RaftMQNoBackup}
+      - eval_time: 27h
+        alertname: RaftMQNoBackup
+        exp_alerts:
+          - exp_labels: {severity: warning, job: mq}
+            exp_annotations:
+              summary: "mq has run for more than a day, and no node has written a backup"
+              description: "Run raftmq backup each day. If this cluster needs no backup, silence this alert."

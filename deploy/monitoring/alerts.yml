@@ -68,6 +68,14 @@ groups:
           summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
           description: "Find out why the backup job has stopped, and run raftmq backup."
 
+      - alert: RaftMQNoBackup
+        expr: count by (job) (raftmq_node_ready and on (job) raftmq_node_ready offset 26h) unless count by (job) (raftmq_last_backup_timestamp_seconds)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has run for more than a day, and no node has written a backup"
+          description: "Run raftmq backup each day. If this cluster needs no backup, silence this alert."
+
       - alert: RaftMQTwoClusters
         expr: sum by (job) (raftmq_raft_role{role="leader"}) > 1
         for: 2m

@@ -124,6 +124,9 @@ public interface IListedClient
 
     int MaxFrameBytes { get; }
 
+    /// <summary>The number of open channels, or of sessions in AMQP 1.0.</summary>
+    int OpenChannels { get; }
+
     /// <summary>Whether the client has published with neither a confirm nor a transaction.</summary>
     bool PublishesWithoutConfirms { get; }
 

@@ -19,6 +19,8 @@ public sealed class ListedChannels<TChannel>(
 
     public override int MaxFrameBytes => _connection.MaxFrameBytes;
 
+    public override int OpenChannels => _connection.Channels.Open.Count;
+
     public override bool PublishesWithoutConfirms => _connection.PublishesWithoutConfirms;
 
     IReadOnlyList<int> IListedChannels.Numbers => [.. _connection.Channels.Open.Select(channel => (int)channel.Number).Order()];

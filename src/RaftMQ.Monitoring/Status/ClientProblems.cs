@@ -72,12 +72,16 @@ internal static class ClientProblems
         };
     }
 
-    private static OverviewProblem ProblemOf(GrowingService service, uint node) => new(
-        OverviewProblem.Warning, "connection-leak",
-        $"the connections of {service.Who} to node {node} only grow, from {service.FirstCount:N0} to {service.Count:N0}",
-        "let the program keep one connection, or close those that it opens; to see them: raftmq connection list", node)
+    private static OverviewProblem ProblemOf(GrowingService service, uint node)
     {
-        Title = "Connections leak",
-        SinceMs = service.SinceMs,
-    };
+        string what = service.CountsChannels ? "channel" : "connection";
+        return new(
+            OverviewProblem.Warning, "connection-leak",
+            $"the {what}s of {service.Who} to node {node} only grow, from {service.FirstCount:N0} to {service.Count:N0}",
+            $"let the program keep one {what}, or close those that it opens; to see them: raftmq connection list", node)
+        {
+            Title = service.CountsChannels ? "Channels leak" : "Connections leak",
+            SinceMs = service.SinceMs,
+        };
+    }
 }

@@ -422,8 +422,8 @@ public sealed class ChannelDispatcherTests : ConnectionTest
             await RunAsync(number, Kind.Open);
         }
 
-        (Channels.Refusal!.IsOfQuota, Channels.Open.Count()).ShouldBe((isOfQuota, Math.Min(limitOfNode, MaxChannels)));
-        Broker.Clients.Counts.OnThisNode(new(Resource.Channels, 0, "guest")).OfUser.ShouldBe(Channels.Open.Count());
+        (Channels.Refusal!.IsOfQuota, Channels.Open.Count).ShouldBe((isOfQuota, Math.Min(limitOfNode, MaxChannels)));
+        Broker.Clients.Counts.OnThisNode(new(Resource.Channels, 0, "guest")).OfUser.ShouldBe(Channels.Open.Count);
     }
 
     [Fact]

@@ -127,6 +127,39 @@ public sealed class ClientProblemsTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData(25, 25, 1)]
+    [InlineData(130, 0, 0)]
+    public async Task Channels_that_only_grow_warn_but_a_large_pool_does_not(int atFirst, int eachMinute, int problems)
+    {
+        using var client = new RawConnection(Cluster);
+        await client.SendAsync(RawClient.WithChannel(user: "admin", password: SecuredService.Password, name: "shop").Written);
+        await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+        ushort last = 1;
+        await OpenManyAsync(atFirst);
+        for (int minute = 0; minute < 6; minute++)
+        {
+            Cluster.Clock.Advance(TimeSpan.FromSeconds(61));
+            await ProblemsAsync();
+            await OpenManyAsync(eachMinute);
+        }
+
+        string[] found = await ProblemsAsync();
+        found.Length.ShouldBe(problems, string.Join("\n", found));
+        found.ShouldAllBe(text => text.StartsWith("connection-leak: the channels of shop"));
+
+        async Task OpenManyAsync(int count)
+        {
+            for (int i = 0; i < count; i++)
+            {
+                var frames = new FrameWriter();
+                frames.Add(++last, AmqpMethod.ChannelOpen, "");
+                await client.SendAsync(frames.Written);
+                await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+            }
+        }
+    }
+
+    [Theory]
     [InlineData("amq.gen-", 1)]
     [InlineData("jobs-", 0)]
     public async Task The_consumers_of_several_queues_are_one_client_only_if_the_names_are_generated(string prefix, int problems)
