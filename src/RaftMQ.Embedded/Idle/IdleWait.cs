@@ -29,6 +29,9 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     /// <summary>How long a consumer may take to come back after a fault. Many libraries reconnect after five seconds.</summary>
     private static readonly TimeSpan ReconnectTime = TimeSpan.FromSeconds(8);
 
+    /// <summary>How long the cluster may take to give up a lost node. It usually needs a few seconds.</summary>
+    private static readonly TimeSpan LostNodeTime = TimeSpan.FromMinutes(1);
+
     /// <summary>The time after a delivery for a consumer that acks first, or not at all, and then publishes.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromMilliseconds(50);
 
@@ -87,7 +90,8 @@ internal sealed class IdleWait(EmbeddedBroker broker)
     /// <exception cref="TimeoutException">The broker stays busy. The message names the client.</exception>
     public async Task<Checkpoint> WaitAsync(bool forConsumers, CancellationToken cancellation)
     {
-        long began = Clock.GetTimestamp();
+        long called = Clock.GetTimestamp();
+        long began = called;
         long? activeAt = null;
         long? deliveredAt = null;
         TimeSpan waitedForQuiet = TimeSpan.Zero;
@@ -100,7 +104,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             deliveredAt = activeAt is not null && now.Delivered != _delivered ? Clock.GetTimestamp() : deliveredAt;
             activeAt = now.Held > 0 || now.Delivered != _delivered ? Clock.GetTimestamp() : activeAt;
             _delivered = now.Delivered;
-            obstacle = (forConsumers ? FindBusyConsumer(before, now, began) : null) ?? obstacle
+            obstacle = FindLostConsumer(now) ?? (forConsumers ? FindBusyConsumer(before, now, began) : null) ?? obstacle
                 ?? (now.HasDueWork ? "the broker still moves messages" : null);
             bool isQuiet = activeAt is null || Clock.GetElapsedTime(activeAt.Value) >= QuietTime;
             if (obstacle is null && (isQuiet || !forConsumers || waitedForQuiet >= LongestWaitForQuiet))
@@ -109,7 +113,7 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             }
 
             // No client is to blame for the consumers of a lost node. The cluster ends them when it gives the node up.
-            began = forConsumers && now.HasConsumersAtLostNode ? Clock.GetTimestamp() : began;
+            began = now.HasConsumersAtLostNode && Clock.GetElapsedTime(called) < LostNodeTime ? Clock.GetTimestamp() : began;
 
             // The wait for a consumer that may have left ends by itself, so it must not fail the test.
             bool awaitsReturn = forConsumers && now is { Held: 0, AwaitedQueues: [_, ..] };
@@ -123,6 +127,10 @@ internal sealed class IdleWait(EmbeddedBroker broker)
             waitedForQuiet += obstacle is null ? Clock.GetElapsedTime(attemptBegan) : TimeSpan.Zero;
         }
     }
+
+    /// <summary>Such a consumer would get the next due message, and that delivery would count as a failure.</summary>
+    private static string? FindLostConsumer(Checkpoint now) =>
+        now.HasConsumersAtLostNode ? "a lost node still has consumers" : null;
 
     private static string NameOf(IListedClient client) =>
         client.Label is { Name: not "" } label ? $"the client {label.Name} ({client.Remote})" : $"the client {client.Remote}";
@@ -192,12 +200,6 @@ internal sealed class IdleWait(EmbeddedBroker broker)
         if ((now.BusyReader ?? before.BusyReader) is { } reader)
         {
             return $"{NameOf(reader)} has not acked all messages of a stream; {Advice}";
-        }
-
-        // Such a consumer would get the next message that becomes due, and that delivery would count as a failure.
-        if (now.HasConsumersAtLostNode)
-        {
-            return "a lost node still has consumers";
         }
 
         if (before.Held + now.Held > 0 || before.Delivered != now.Delivered)

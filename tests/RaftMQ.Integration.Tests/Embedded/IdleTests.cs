@@ -268,6 +268,22 @@ public sealed class IdleTests
     }
 
     [SlowFact(Tier.Full)]
+    public async Task An_advance_that_waits_for_no_consumers_still_outlasts_those_of_a_lost_node()
+    {
+        await using EmbeddedBroker broker = await StartAsync(3);
+        EmbeddedNode lost = broker.Nodes.First(node => node != broker.Leader);
+        await using IConnection connection = await Clients.ConnectAsync(lost.AmqpUri);
+        IChannel channel = await connection.ConfirmingChannelAsync();
+        await channel.DeclareAsync("jobs");
+        await channel.BasicConsumeAsync("jobs", autoAck: false, new AsyncDefaultBasicConsumer(channel));
+        await lost.CutOffAsync();
+
+        await broker.AdvanceTimeAsync(TimeSpan.FromMilliseconds(1), waitForConsumers: false);
+
+        (await broker.ReadAsync(state => state.Totals(), default)).Consumers.ShouldBe(0);
+    }
+
+    [SlowFact(Tier.Full)]
     public async Task An_advance_waits_longer_for_a_long_poll_while_a_node_is_cut_off()
     {
         await using EmbeddedBroker broker = await StartAsync(3);
