@@ -45,11 +45,15 @@ internal static class TransactionMethods
         catch (ProblemException refused) when (transaction.UncommittedPublishes > 0)
         {
             // The engine does not say which exchange it means.
-            IEnumerable<Utf8Text> suspects =
-                transaction.Exchanges.Where(name => refused.Problem.Reason != Reason.NoSuchExchange || CanBeDeleted(name));
+            Utf8Text[] suspects = [.. transaction.Exchanges];
+            if (refused.Problem.Reason == Reason.NoSuchExchange)
+            {
+                ConnectedSession session = channel.Connection.Session;
+                Utf8Text[] missing = await session.Exchanges.FindMissingAsync(session.VirtualHost.Id, suspects);
+                suspects = missing is [var first, ..] ? [first] : suspects;
+            }
+
             throw channel.Connection.RefusalOf(refused.Problem, $"exchange '{string.Join("' or '", suspects)}'");
         }
     }
-
-    private static bool CanBeDeleted(Utf8Text exchange) => !exchange.IsEmpty && !exchange.Bytes.Span.StartsWith("amq."u8);
 }

@@ -72,6 +72,11 @@ public sealed class ExchangeSession(BrokerSession session)
         return await session.ReadAsync(state => state.FindExchange(virtualHost, name));
     }
 
+    /// <summary>Those of the names that no exchange has. The default exchange always exists.</summary>
+    public async Task<Utf8Text[]> FindMissingAsync(uint virtualHost, Utf8Text[] names) =>
+        await session.ReadAsync(
+            state => Array.FindAll(names, name => !name.IsEmpty && state.FindExchange(virtualHost, name) is null));
+
     /// <summary>The queues that a message would reach, as far as the client may see them.</summary>
     public async Task<QueueName[]> FindRouteAsync(uint virtualHost, Utf8Text exchange, Utf8Text routingKey, byte[] properties)
     {

@@ -66,12 +66,16 @@ internal static class ClusterText
             [
                 spare.Length == 0 ? "reserve: no node may stop"
                     : $"reserve: only {string.Join(" or ", spare.Select(NodeName))} may stop",
-                .. answers.Where(answer => !answer.MayStop).Select(answer => $"  {answer.Reason}; {answer.Advice}"),
+                .. answers.Where(answer => !answer.MayStop).GroupBy(answer => answer.Advice).SelectMany(LinesOf),
             ],
         };
         return string.Join(Environment.NewLine, lines);
 
         static string NodeName(uint node) => $"node {node}";
+
+        // Nodes with the same advice share it.
+        static IEnumerable<string> LinesOf(IGrouping<string?, NodeLoss> same) =>
+            same.SkipLast(1).Select(answer => $"  {answer.Reason}").Append($"  {same.Last().Reason}; {same.Key}");
     }
 
     /// <summary>The limits of a cluster, one in each line.</summary>

@@ -66,6 +66,10 @@ internal sealed class ChildProcess : IDisposable
         }
     }
 
+    /// <summary>Whether a variable is RabbitMQ's, and no input of <see cref="FirstUserVariables"/>.</summary>
+    public static bool DropsVariableOfRabbitMq(string name) => name.StartsWith("RABBITMQ_", StringComparison.Ordinal)
+        && !name.StartsWith("RABBITMQ_DEFAULT_", StringComparison.Ordinal);
+
     /// <summary>The variables with which a node creates the user and the virtual host of <c>RABBITMQ_DEFAULT_*</c>.</summary>
     /// <exception cref="ConfigurationException">A variable of RabbitMQ cannot be obeyed.</exception>
     public static Dictionary<string, string> FirstUserVariables(IReadOnlyDictionary<string, string> environment)

@@ -91,7 +91,7 @@ internal static class DevCommand
         DevPlan plan = (last ?? DevPlan.Create(port ?? DefaultPort, count)).WithRabbitPorts(firstPort);
         folder.Save(plan);
         var screen = new DevScreen(OutputQueue.ToStandardOutput(OnSeparateLine), isTerminal: !CommandConsole.IsOutputRedirected);
-        screen.IgnoredSettings(Environment.GetEnvironmentVariables().Keys.Cast<string>());
+        screen.IgnoredSettings([.. Environment.GetEnvironmentVariables().Keys.Cast<string>()]);
         foreach (DevNode node in plan.Nodes)
         {
             foreach (DevPort each in DevPort.All)

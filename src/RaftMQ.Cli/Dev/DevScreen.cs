@@ -62,12 +62,13 @@ internal sealed class DevScreen(TextWriter output, bool isTerminal)
 
     /// <summary>Adds a warning to the table if variables have settings that the nodes of <c>dev</c> do not get.</summary>
     /// <param name="variables">The names of all variables of the environment.</param>
-    public void IgnoredSettings(IEnumerable<string> variables)
+    public void IgnoredSettings(IReadOnlyCollection<string> variables)
     {
         string[] ignored =
         [
             .. Settings.All.Where(setting => setting.Key != Logs.LevelKey).Select(setting => setting.Variable)
                 .Except(ClientVariables.All).Intersect(variables),
+            .. variables.Where(ChildProcess.DropsVariableOfRabbitMq).Order(),
         ];
         if (ignored.Length > 0)
         {

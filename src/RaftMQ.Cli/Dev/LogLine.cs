@@ -18,7 +18,7 @@ internal static class LogLine
     public static bool IsCutOff(string line) => line.Contains("this node is cut off: no leader", StringComparison.Ordinal);
 
     public static bool IsEndOfCutOff(string line) =>
-        line.Contains("a leader acknowledges this node again", StringComparison.Ordinal);
+        line.Contains("this node reaches a majority again", StringComparison.Ordinal);
 
     public static string MessageOf(string line) => line[MessageColumn..];
 

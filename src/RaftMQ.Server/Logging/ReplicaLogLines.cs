@@ -186,12 +186,12 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(LogLevel.Warning, "node {Node} responds again, after {Seconds} s")]
     public static partial void PeerReachable(ILogger logger, NodeId node, string seconds);
 
-    [LoggerMessage(LogLevel.Warning, "a leader acknowledges this node again, so the node accepts AMQP and MQTT clients")]
+    [LoggerMessage(LogLevel.Warning, "this node reaches a majority again, so the node accepts AMQP and MQTT clients")]
     public static partial void NodeHeardAgain(ILogger logger);
 
     [LoggerMessage(
         LogLevel.Warning,
-        "this node is cut off: no leader acknowledges its messages; the node closes its AMQP and MQTT connections and refuses "
+        "this node is cut off: no leader with a majority hears it; the node closes its AMQP and MQTT connections and refuses "
         + "new ones; check the network and the other nodes")]
     public static partial void NodeCutOff(ILogger logger);
 

@@ -90,6 +90,17 @@ public sealed class ClusterTextTests
     }
 
     [Fact]
+    public void Voters_with_the_same_advice_share_it()
+    {
+        string text = ClusterText.Reserve([Loss(1, "start node 4"), Loss(2, "free its disk"), Loss(3, "start node 4")]);
+
+        text.Split(Environment.NewLine)
+            .ShouldBe(["reserve: no node may stop", "  why 1", "  why 3; start node 4", "  why 2; free its disk"]);
+
+        static NodeLoss Loss(uint node, string advice) => new(node, false, true) { Reason = $"why {node}", Advice = advice };
+    }
+
+    [Fact]
     public void A_voter_is_shown_with_the_number_of_entries_it_lacks()
     {
         ClusterReport report = ReportOf(1, [1, 1, 1]);

@@ -33,6 +33,8 @@ public sealed class DevScreenTests
     [InlineData("RAFTMQ_LOG_LEVEL", false)]
     [InlineData("RAFTMQ_URL", false)]
     [InlineData("RAFTMQ_PASSWORD", false)]
+    [InlineData("RABBITMQ_NODE_PORT", true)]
+    [InlineData("RABBITMQ_DEFAULT_USER", false)]
     [InlineData("PATH", false)]
     public void The_table_names_a_setting_that_the_nodes_do_not_get(string variable, bool isNamed)
     {

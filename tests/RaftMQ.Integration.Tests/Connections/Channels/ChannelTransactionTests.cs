@@ -32,11 +32,12 @@ public sealed class ChannelTransactionTests : ChannelTest
     }
 
     [Fact]
-    public async Task A_commit_does_not_blame_a_predefined_exchange_for_a_deleted_one()
+    public async Task A_commit_blames_no_other_exchange_for_a_deleted_one()
     {
+        await Channel.ExchangeDeclareAsync("kept", "direct");
         await Channel.ExchangeDeclareAsync("gone", "direct");
         await Channel.TxSelectAsync();
-        foreach (string exchange in (string[])["", "gone", "amq.direct"])
+        foreach (string exchange in (string[])["", "kept", "gone", "amq.direct"])
         {
             await Channel.BasicPublishAsync(exchange, "k", new byte[1]);
         }
