@@ -76,11 +76,14 @@ internal static class MigrationEndpoints
     }
 
     /// <summary>Read an MQTT session, for another cluster.</summary>
-    internal static async Task<Ok<ExportedSessionResponse>> ExportSessionAsync(BrokerSession session, string queue)
+    internal static async Task<Ok<ExportedSessionResponse>> ExportSessionAsync(
+        HttpContext context, BrokerSession session, string queue)
     {
         (MovableSession state, ExportedSession exported) = await session.Migration.ExportSessionAsync(session.QueueNamed(queue));
+        ReadOnlyMemory<byte> data = exported.Encode();
+        ApiRequest.Of(context).PayForResponse(data.Length + Base64.GetMaxEncodedToUtf8Length(data.Length));
         return TypedResults.Ok(new ExportedSessionResponse(
-            $"{state.Version}", ToBase64(exported.Encode()), state.Messages, state.OfflineMs, state.HasWill)
+            $"{state.Version}", ToBase64(data), state.Messages, state.OfflineMs, state.HasWill)
         {
             Phase = $"{state.Phase}".ToLowerInvariant(),
             Bookmark = state.ImportedFrom.IsEmpty ? null : $"{state.ImportedFrom}",

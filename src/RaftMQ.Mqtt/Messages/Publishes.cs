@@ -317,13 +317,13 @@ internal sealed class Publishes : IPublishListener, IDisposable
     /// </param>
     private async ValueTask RefuseAsync(Pending pending, MqttException refusal, bool isDropped = false)
     {
+        RefusalCounters.RecordPublish(_connection.Protocol, refusal.Cause?.Reason ?? Reason.BadValue);
         if (!isDropped && !CanTell(pending, refusal))
         {
             throw refusal;
         }
 
         await Publisher.WaitForBufferAsync();
-        RefusalCounters.RecordPublish(_connection.Protocol, refusal.Cause?.Reason ?? Reason.BadValue);
         _connection.Record(refusal);
         _refusals.Add(BytesOf(refusal));
         Enqueue(pending with { Refusal = refusal });
