@@ -232,6 +232,32 @@ public sealed class AllowedDifferenceTests
         """,
         "4 basic.get-ok body=m1 redelivered headers={x-delivery-count=1}").ShouldBe(row);
 
+    [Fact]
+    public void A_delivery_count_may_also_be_lower_if_the_broker_has_closed_the_connection_of_two_consumers() => RowOf(
+        $$"""
+        4 queue.declare queue=q arguments={{{Quorum}}}
+        1 basic.consume queue=q consumer-tag=a
+        2 basic.consume queue=q consumer-tag=b
+        2 basic.recover
+          0 connection.close reply-code=540
+        4 basic.get queue=q
+          4 basic.get-ok body=m1 redelivered headers={x-delivery-count=2}
+        """,
+        "4 basic.get-ok body=m1 redelivered headers={x-delivery-count=1}").ShouldBe("messages that move at the same time");
+
+    [Theory]
+    [InlineData("ranked", "a message without a priority")]
+    [InlineData("plain", null)]
+    public void The_default_priority_explains_only_the_order_of_a_queue_with_priorities(string queue, string? row) => RowOf(
+        $$"""
+        1 queue.declare queue=ranked arguments={x-max-priority=9}
+        1 queue.declare queue=plain
+        5 link.publish body=m2
+        1 basic.get queue={{queue}}
+          1 basic.get-ok body=m1
+        """,
+        "1 basic.get-ok body=m2").ShouldBe(row);
+
     [Theory]
     [InlineData("1 queue.declare queue=q auto-delete", "socket.kill", "lost messages")]
     [InlineData("1 queue.declare queue=q auto-delete", "connection.close", null)]

@@ -77,13 +77,13 @@ internal static class Amqp10Causes
             ? TakeHeaders(Take(ours, theirs, Count), theirs, QuorumCount) : ours);
 
     public static bool KeepsPrefetchBelowLimit(Difference difference, History history) =>
-        difference.IsOnlyInMessages && history.AnyQueueHas("delivery-limit") && difference.Step.IsOfSession
+        difference.IsOnlyInMessages && history.DiffersBehind(difference, "delivery-limit") && difference.Step.IsOfSession
         && difference.Surplus >= 0
         && GivingBack(difference.Recording.Steps) > GivingBack([.. difference.Recording.Steps.SkipLast(1)]);
 
     /// <summary>The tool's client, like others, omits a priority of 4.</summary>
     public static bool RanksDefaultPriority(Difference difference, History history) =>
-        difference is { IsOnlyInMessages: true, Surplus: 0 } && history.AnyQueueHas("max-priority")
+        difference is { IsOnlyInMessages: true, Surplus: 0 } && history.DiffersBehind(difference, "max-priority")
         && difference.Recording.Steps.Any(step => step is { Name: Method.Publish, IsOfSession: true }
             && (!step.Fields.ContainsKey("priority") || step.Fields.Integer("priority") == 4));
 

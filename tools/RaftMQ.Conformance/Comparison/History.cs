@@ -142,9 +142,17 @@ internal sealed class History(Recording recording)
     public bool MayHaveAnotherHead(string queue) =>
         IsQuorum(queue) && Deliveries.Count(each => each.Queue == queue) > (Has(queue, "delivery-limit", -1L) ? 0 : 1);
 
-    public bool HasClosedConnectionAfterTwoConsumers(string queue) => _accepted
-        .Take(_accepted.FindLastIndex(step => step.Name is "socket.kill" or "connection.close"))
-        .Count(step => step.Name == "basic.consume" && step.Queue == queue) > 1;
+    /// <summary>The client or RabbitMQ may have closed the connection.</summary>
+    public bool HasClosedConnectionAfterTwoConsumers(string queue) => recording.Steps.Index().Reverse()
+        .SkipWhile(each => !recording.Observations[each.Index].Append(each.Item)
+            .Any(line => line.Name is "socket.kill" or "connection.close"))
+        .Count(each => each.Item.Name == "basic.consume" && each.Item.Queue == queue
+            && !IsRefusal(recording.Observations[each.Index])) > 1;
+
+    /// <summary>Whether a queue with this setting has other counts or deliveries, or may pass on other dead letters.</summary>
+    public bool DiffersBehind(Difference difference, string key) => difference.Missing.Concat(difference.Extra)
+        .Select(seen => seen.IsDelivery ? (SubscriptionOf(seen) ?? difference.Step).Queue : seen.Queue)
+        .Any(queue => Has(queue, key)) || Queues.Any(queue => Has(queue, key) && Has(queue, "dead-letter-exchange"));
 
     /// <summary>Whether a channel got a message from a queue that was deleted later.</summary>
     public bool HasDeliveredBeforeDeletion(string queue, int channel) => recording.Steps.Index()
