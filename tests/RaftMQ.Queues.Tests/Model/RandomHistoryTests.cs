@@ -39,6 +39,19 @@ public sealed class RandomHistoryTests
         run.Difference.ShouldBeNull();
     }
 
+    /// <summary>An empty routing key; and a shared subscription whose only member belongs to a deleted user.</summary>
+    [Theory]
+    [InlineData(1_000_157)]
+    [InlineData(1_000_168)]
+    public void The_recipients_are_those_of_the_rules(int seed)
+    {
+        var run = new HistoryCheck(seed);
+
+        run.Run(new Reached());
+
+        run.Difference.ShouldBeNull();
+    }
+
     [Fact]
     public void A_restore_puts_no_forgotten_gap_into_a_stream()
     {

@@ -26,11 +26,12 @@ internal sealed class Reached
 
     /// <summary>
     /// The model has no restores, and of the users only what MQTT needs.
-    /// See <see cref="AccountChangesTests"/> and <see cref="StreamViewTests"/>.
+    /// See <see cref="AccountChangesTests"/> and <see cref="StreamViewTests"/>. Only old logs have
+    /// <see cref="RouteDeadLetters"/>; see <see cref="RecordedLogTests"/>.
     /// </summary>
     private static OperationKind[] NotInModel =>
     [
-        OperationKind.SkipIds, OperationKind.RecordImport,
+        OperationKind.SkipIds, OperationKind.RecordImport, OperationKind.RouteDeadLetters,
         OperationKind.DeleteUser, OperationKind.SetPermission, OperationKind.DeletePermission,
         OperationKind.DeleteTopicPermission, OperationKind.AddToken, OperationKind.DeleteToken,
     ];

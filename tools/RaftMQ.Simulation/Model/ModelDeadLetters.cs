@@ -222,8 +222,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         long? delayMs = origin.WasDelayed ? null : DelayHeader.DelayMsIn(own);
         (ModelQueue[] queues, bool hasReadHeaders) = engine.Exchanges.Route(
             queue.Name.VirtualHost, to.Exchange, keys, ModelDelays.HeadersOf(origin, own), properties ?? default, delayMs);
-        queues = engine.Recipients.Of(
-            GivenRoute?.Queues ?? queues, origin.RoutingKey, isTransient: false, knowsFilters: properties is null);
+        queues = engine.Recipients.Of(GivenRoute?.Queues ?? queues, keys, isTransient: false, knowsFilters: properties is null);
         delayMs = GivenRoute?.DelayMs ?? delayMs;
         bool hasExchange = to.Exchange.IsEmpty || engine.Exchanges.Find(queue.Name.VirtualHost, to.Exchange) is not null;
         return origin.Deaths.Count > MaxDeaths ? TooManyDeaths

@@ -113,7 +113,7 @@ internal sealed class ModelDelays(ModelEngine engine)
             return DeadLetterOutcome.NeedsHeaders;
         }
 
-        routed = engine.Recipients.Of(routed, origin.RoutingKey, origin.IsTransient, knowsFilters: properties is null);
+        routed = engine.Recipients.Of(routed, keys, origin.IsTransient, knowsFilters: properties is null);
         if (origin.Retention == Retention.Due && engine.Retained.MayRetain(host)
             && !(engine.Retained.Find(host, origin.RoutingKey)?.PublishedMs > message.PublishedMs))
         {

@@ -293,8 +293,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
             Route(publish).Where(queue => !isTransient || queue is not { Role: QueueRole.Session, Owner: 0 });
         return publish.Cancels ? [] :
         [
-            .. engine.Recipients.Of(
-                route, new(publish.Content.RoutingKey), isTransient, engine.Sessions.ClaimedBy(publish.Session)),
+            .. engine.Recipients.Of(route, KeysOf(publish), isTransient, engine.Sessions.ClaimedBy(publish.Session)),
             .. publish.Retains ? engine.Retained.RouteOf(publish.VirtualHost, publish.Content.Body.Length) : [],
         ];
     }
@@ -319,8 +318,11 @@ internal sealed class ModelPublishing(ModelEngine engine)
     {
         MessageContent content = publish.Content;
         FieldTable headers = ModelPatterns.HeadersIn(content.Properties);
-        Utf8Text[] keys = ModelPatterns.RoutingKeys(new Utf8Text(content.RoutingKey), publish.HasMoreKeys ? headers : default);
         return engine.Exchanges.Route(
-            publish.VirtualHost, new(content.Exchange), keys, headers, content.Properties, delayMs).Queues;
+            publish.VirtualHost, new(content.Exchange), KeysOf(publish), headers, content.Properties, delayMs).Queues;
     }
+
+    private static Utf8Text[] KeysOf(Publish publish) => ModelPatterns.RoutingKeys(
+        new Utf8Text(publish.Content.RoutingKey),
+        publish.HasMoreKeys ? ModelPatterns.HeadersIn(publish.Content.Properties) : default);
 }

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 using RaftMQ.Queues.Views;
 
@@ -42,12 +43,13 @@ internal sealed class ModelRecipients(ModelEngine engine)
         && IsPermitted(session, routingKey, permission => permission.Read);
 
     /// <summary>The queues of a route that get the message.</summary>
+    /// <param name="keys">The routing key, and the further keys of the message.</param>
     /// <param name="publisher">The session that publishes the message, if any.</param>
     /// <param name="knowsFilters">False for a route that the leader has found. The engine then checks no filter.</param>
     public ModelQueue[] Of(
-        IEnumerable<ModelQueue> route, Utf8Text routingKey, bool isTransient, ModelQueue? publisher = null,
-        bool knowsFilters = true)
+        IEnumerable<ModelQueue> route, Utf8Text[] keys, bool isTransient, ModelQueue? publisher = null, bool knowsFilters = true)
     {
+        Utf8Text routingKey = keys[0];
         string topic = ModelFilters.Swapped($"{routingKey}");
         return [.. route.Where(queue => !engine.Features.ChoosesRecipients || IsRecipient(queue) || Omit(queue))];
 
@@ -56,10 +58,11 @@ internal sealed class ModelRecipients(ModelEngine engine)
             QueueRole.Session => MayRead(queue, routingKey) && (knowsFilters
                 ? engine.Filters.Of(queue).Any(each => !each.Filter.IsShared
                     && ModelRetained.Matches($"{each.Filter.Text}", topic)
+                    && keys.Any(key => ModelPatterns.Matches(each.Binding, ExchangeType.Topic, key, headers: default))
                     && !(each.Filter.NoLocal && queue == publisher) && Takes(queue, each.Filter.Qos, isTransient))
                 : Takes(queue, qos: 2, isTransient)),
             QueueRole.SharedSubscription => ModelRetained.Matches($"{queue.Name}".Split('/', 2)[1], topic)
-                && (MembersOf(queue).All(each => MayRead(each.Session, routingKey))
+                && (_permissions.Count == 0 || MembersOf(queue).All(each => MayRead(each.Session, routingKey))
                     || MembersOf(queue).Any(each => MayRead(each.Session, routingKey)
                         && Takes(each.Session, each.Qos, isTransient))),
             _ => true,
