@@ -21,6 +21,7 @@ public sealed class RecordedLogTests
     [InlineData("0.1.0", 1)]
     [InlineData("0.2.0", 2)]
     [InlineData("0.3.0", 3)]
+    [InlineData("0.4.0", 4)]
     public void The_logs_of_a_release_give_their_recorded_state_hashes_work_and_snapshots(string release, int clusterVersion)
     {
         using var reader = new BinaryReader(new BrotliStream(File.OpenRead(PathOfLogs(release)), CompressionMode.Decompress));

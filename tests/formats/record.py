@@ -160,6 +160,38 @@ def add_trash_and_link(host):
     return connection
 
 
+def add_blocks_and_definitions(host: str) -> None:
+    """Fills a queue until its ready and parked messages are packed, and lets the trash take definitions and a dead letter."""
+    def ask(request: str, body: object = None) -> object:
+        return send(f"{request}?vhost={host}", body)
+
+    def reject(queue: str, count: int) -> None:
+        messages = ask(f"POST /v1/queues/{queue}/receive", {"maxMessages": count})["messages"]
+        ask(f"POST /v1/queues/{queue}/settle", {"outcome": "reject", "receipts": [each["receipt"] for each in messages]})
+
+    send(f"PUT /v1/vhosts/{host}?protected=true")
+    ask("PUT /v1/queues/long", {})
+    send(f"PUT /api/queues/{host}/long", {"durable": True, "arguments": {"x-retry-delay": 7}})
+    ask("POST /v1/exchanges/amq.topic/bindings", {"queue": "long", "routingKey": "#"})
+    for first in range(0, 5000, 100):
+        messages = [{"body": f"{n}", "routingKey": f"key.{n % 3}"} for n in range(first, first + 100)]
+        ask("POST /v1/exchanges/amq.topic/messages", {"messages": messages})
+    for _ in range(25):
+        reject("long", 100)
+
+    send(f"PUT /api/queues/{host}/source", {"durable": True, "arguments": {"x-dead-letter-exchange": "amq.direct"}})
+    ask("POST /v1/queues/source/messages", {"body": "without a route"})
+    reject("source", 1)
+    ask("PUT /v1/exchanges/deleted", {"type": "fanout"})
+    ask("POST /v1/exchanges/deleted/bindings", {"queue": "source"})
+    ask("DELETE /v1/exchanges/deleted")
+
+    send(f"PUT /v1/vhosts/{host}-deleted")
+    send(f"PUT /v1/queues/inside?vhost={host}-deleted", {})
+    send(f"POST /v1/queues/inside/messages?vhost={host}-deleted", {"body": "in a deleted virtual host"})
+    send(f"DELETE /v1/vhosts/{host}-deleted")
+
+
 def compact(data):
     """Fills the first segment, so that the node replaces it with a snapshot and a file of bodies."""
     send("PUT /v1/queues/filler", {})
@@ -191,6 +223,7 @@ def record(program, work):
             send(f"PATCH /v1/vhosts/{host}/limits", {"maxQueues": 50})
             client[host] = {"token": add_user(host), "receipt": add_queues(host)}
             connections += [add_consumer(host), add_device(f"{host}-mqtt"), add_trash_and_link(f"{host}-trash")]
+            add_blocks_and_definitions(f"{host}-blocks")
             if host == "snapshot":
                 compact(data)
         (work / "client.json").write_text(json.dumps(client, indent=2) + "\n")

@@ -38,6 +38,11 @@ public sealed class ReleasedEntryTests
     private static readonly Settle Accept = new(2, SettleOutcome.Accept, ReceiptList.Of(new Receipt(300, 4), new Receipt(5, 6)));
     private static readonly DeclareQueue Declare = new(Jobs, QueueDeclaration.WithPresets(QueueType.Stream));
 
+    private static readonly SettingLayers Presets = new(QueueDeclaration.WithPresets(QueueType.Classic));
+
+    private static readonly QueueDeclaration WithOwnArgument =
+        new(QueueType.Classic, FieldTable.Of([new("x-retry-delay", 7L)]), durable: true, autoDelete: false);
+
     private static readonly SettingChanges Changes = new SettingChanges()
         .Set(QueueSetting.MaxFailures, 3).Set(QueueSetting.TimeToLiveMs, null).SetDeadLetters(new DeadLetterTarget(Target, Key));
 
@@ -178,6 +183,7 @@ public sealed class ReleasedEntryTests
         new RecordImport(Node: 2, Fingerprints: Target.Bytes),
         new Transaction([Accept], [Plain]) { UsesHeadroom = true },
         new Transaction([Accept], [Plain with { MayBePartial = true }]) { UsesHeadroom = true, IsPipelined = true },
+        Declare with { Declaration = Presets.After(WithOwnArgument, out _).Declaration },
     ];
 
     /// <summary>Enumerations whose numbers are stored, or sent to other nodes.</summary>

@@ -62,7 +62,7 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
     [InlineData("plain.backup")]
     [InlineData("encrypted.backup")]
     public void Every_release_has_its_data_here(string file) =>
-        ((string[])[First, "0.2.0", "0.3.0"]).ShouldBeSubsetOf(Releases.With(file));
+        ((string[])[First, "0.2.0", "0.3.0", "0.4.0"]).ShouldBeSubsetOf(Releases.With(file));
 
     [SlowTheory]
     [MemberData(nameof(Versions))]
@@ -154,6 +154,11 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
             await RequirePoliciesAsync();
             await (version is First or Upgraded ? Task.CompletedTask : RequireDeviceAsync($"{host}-mqtt"));
             await (version is First or Upgraded or "0.2.0" ? Task.CompletedTask : RequireTrashAndLinkAsync($"{host}-trash"));
+            if (version is not (First or Upgraded or "0.2.0" or "0.3.0"))
+            {
+                await RequireBlocksAsync($"{host}-blocks");
+                await RequireTrashedDefinitionsAsync();
+            }
         }
 
         (await LogInAsync("Basic", Convert.ToBase64String("snapshot:password of the fixture"u8))).ShouldBe("snapshot");
@@ -288,6 +293,46 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
         RawMessage message = (await link.ReceiveAsync()).Message;
         (message.Value, message.Properties.Text("subject")).ShouldBe((42, "answer"));
         (message.Annotations["x-color"], message.Annotations["x-why"]).ShouldBe(("red", "busy"));
+    }
+
+    /// <summary>What cluster version 4 has added to queues.</summary>
+    private async Task RequireBlocksAsync(string host)
+    {
+        _host = host;
+        JsonNode queue = await GetAsync("queues/long");
+        Values(queue, "ready parked").ShouldBe("2500 2500");
+        Values(queue["settings"], "retryDelayMs maxFailures").ShouldBe("7 10");
+        Values((await PeekAsync("long", "parked"))[0], "body routingKey").ShouldBe("0 key.0");
+        await PostAsync("queues/long/redrive", new { });
+
+        List<string> received = [];
+        while (received.Count < 5_000)
+        {
+            JsonNode batch = await PostAsync("queues/long/receive", new { maxMessages = 100, visibilityTimeoutMs = 3_600_000 });
+            received.AddRange(batch["messages"]!.AsArray().Select(each => Values(each, "body routingKey")));
+            batch["messages"]!.AsArray().ShouldNotBeEmpty();
+        }
+
+        received.ShouldBe(Enumerable.Range(0, 5_000).Select(number => $"{number} key.{number % 3}"));
+    }
+
+    /// <summary>What cluster version 4 has added to the trash.</summary>
+    private async Task RequireTrashedDefinitionsAsync()
+    {
+        NodeResponse ofProtected = await Node.SendAsync(HttpMethod.Delete, $"/v1/vhosts/{_host}", null, null);
+        ((int)ofProtected.Status).ShouldBe(412, ofProtected.Body);
+        JsonNode entries = (await GetAsync("trash"))["entries"]!;
+        Values(entries, "cause exchange messages").ShouldBe("queue-deleted deleted 0, undeliverable - 1");
+        await PostAsync($"trash/{entries[1]!["id"]}/restore", new { });
+        await PostAsync($"trash/{entries[0]!["id"]}/restore", new { });
+        await PostAsync("exchanges/deleted/messages", new { body = "new", routingKey = "" });
+        (await ReceiveAsync("source")).ShouldBe("without a route, new");
+
+        _host += "-deleted";
+        JsonNode ofHost = (await SendAsync(HttpMethod.Get, "trash"))["entries"]!.AsArray()
+            .Single(entry => entry!.ToJsonString().Contains($"\"{_host}\"", StringComparison.Ordinal))!;
+        await SendAsync(HttpMethod.Post, $"trash/{ofHost["id"]}/restore", new { });
+        (await ReceiveAsync("inside")).ShouldBe("in a deleted virtual host");
     }
 
     private async Task<string> ReceiveAsync(string queue, string fields = "body") => Values(
