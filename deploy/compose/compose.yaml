@@ -2,7 +2,7 @@
 name: raftmq
 
 x-node: &node
-  image: raftmq:0.3.0
+  image: raftmq:0.4.0
   # Load or tag the image first. An image with this short name from a registry would be somebody else's.
   pull_policy: never
   command: ["serve", "--config", "/etc/raftmq/node.json"]

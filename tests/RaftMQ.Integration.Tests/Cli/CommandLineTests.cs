@@ -10,7 +10,7 @@ public sealed class CommandLineTests
     [Fact]
     public async Task The_version_is_one_line_on_standard_output()
     {
-        (await Commands.RunAsync("--version")).ShouldBe((0, "raftmq 0.3.0\n", ""));
+        (await Commands.RunAsync("--version")).ShouldBe((0, "raftmq 0.4.0\n", ""));
     }
 
     [Theory]
@@ -21,7 +21,7 @@ public sealed class CommandLineTests
     [InlineData("help queue ls", "raftmq queue list [options]")]
     [InlineData("queue help create", "raftmq queue create <QUEUE> [options]")]
     [InlineData("status --help", "raftmq status --url")]
-    [InlineData("version", "raftmq 0.3.0")]
+    [InlineData("version", "raftmq 0.4.0")]
     [InlineData("serve --help", "raftmq serve --config node1.json")]
     [InlineData("classroom --help", "raftmq classroom config.json 0")]
     [InlineData("inspect --help", "raftmq inspect .raftmq/node-1/data --entries 1..20")]

@@ -35,7 +35,7 @@ public sealed class HandshakeTests : ChannelTest
     [InlineData("product", "RabbitMQ")]
     [InlineData("platform", "RaftMQ on .NET")]
     [InlineData("version", RabbitMqNames.Version)]
-    [InlineData("raftmq_version", "0.3.0")]
+    [InlineData("raftmq_version", "0.4.0")]
     public void The_server_names_itself_and_the_version_of_RabbitMQ_that_it_imitates(string property, string value) =>
         Encoding.UTF8.GetString((byte[])Connection.ServerProperties![property]!).ShouldBe(value);
 

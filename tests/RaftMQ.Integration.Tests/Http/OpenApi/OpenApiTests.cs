@@ -59,7 +59,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     public void It_has_version_3_1_and_all_its_references_lead_somewhere()
     {
         _document.GetProperty("openapi").GetString().ShouldStartWith("3.1.");
-        _document.GetProperty("info").GetProperty("version").GetString().ShouldBe("0.3.0");
+        _document.GetProperty("info").GetProperty("version").GetString().ShouldBe("0.4.0");
         string[] references = [.. References(_document).Distinct()];
         references.ShouldNotBeEmpty();
         foreach (string reference in references)
