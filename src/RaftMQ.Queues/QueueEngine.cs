@@ -32,6 +32,12 @@ public sealed partial class QueueEngine
         {
             Invariant.Require(LastIndex == 0 || value.Version >= Features.Version, "the cluster version never falls");
             bool hasNewDefaults = value.KeepsSessionMessages && !Features.KeepsSessionMessages;
+            if (value != Features)
+            {
+                // A cached route has the steps that the former version has counted.
+                _state.Topology.ForgetRoutes();
+            }
+
             _state.Features = value;
             if (hasNewDefaults)
             {

@@ -67,6 +67,28 @@ public sealed class HeadersBindingsTests
         }
     }
 
+    /// <summary>A node that has restarted has no cached route, and must count the same work as the others.</summary>
+    [Fact]
+    public void A_route_that_was_cached_before_the_version_rose_costs_as_much_as_a_new_one()
+    {
+        WorkAfterRaise(isCached: true).ShouldBe(WorkAfterRaise(isCached: false));
+
+        static long WorkAfterRaise(bool isCached)
+        {
+            var engine = new TestEngine(version: 3);
+            DeclareQueues(engine);
+            engine.DoTogether([.. Enumerable.Range(0, Queues).Select(queue => Request.Encode(Binding(queue, default)))]);
+            if (isCached)
+            {
+                engine.Do(Message(default));
+            }
+
+            engine.SetVersion(4);
+            engine.Do(Message(default)).Published.QueueCount.ShouldBe(Queues);
+            return engine.Results.Work;
+        }
+    }
+
     private static void DeclareQueues(TestEngine engine)
     {
         for (int i = 0; i < Queues; i++)
