@@ -141,17 +141,20 @@ public sealed class WorkerOfFullBrokerTests : ChannelTest
     {
         await FillJobsAsync();
         ulong job = (await Channel.BasicGetAsync("in", autoAck: false))!.DeliveryTag;
-        await FillOutputAsync();
         IChannel results = await Connection.CreateChannelAsync();
         await results.TxSelectAsync();
 
+        // The commits before the broker is full cost no place.
+        await LimitHostAsync(Resource.Messages, 200);
+        await CommitResultsAsync(200 - Jobs);
         await CommitResultsAsync(4).WaitAsync(TestCluster.Patience);
         await Channel.BasicAckAsync(job, multiple: false);
         await Channel.BasicGetAsync("in", autoAck: false);
         Task committed = CommitResultsAsync(5);
 
-        await TestCluster.EventuallyAsync(() => Cluster.Clients.All.Any(client => client.IsBlocked) || committed.IsCompleted);
-        (await CountAsync("out")).ShouldBe(208 - Jobs);
+        await WhenStoredAsync(inputs: Jobs - 1, results: 208 - Jobs);
+        await WhenBlockedAsync();
+        (committed.IsCompleted, await CountAsync("out")).ShouldBe((false, 208 - Jobs));
         await LimitHostAsync(Resource.Messages, 1_000);
         await committed;
 
