@@ -708,13 +708,13 @@ tests:
               summary: "The last backup of mq is 1d 3h 0m 0s old"
               description: "Find out why the backup job has stopped, and run raftmq backup."
 
-  - name: A cluster has never written a backup
+  - name: One cluster has never written a backup, and another has lost the node that wrote it
     interval: 1m
     input_series:
       - {series: 'raftmq_node_ready{job="mq",instance="a"}', values: 1x1700}
       - {series: 'raftmq_node_ready{job="saved",instance="a"}', values: 1x1700}
       - {series: 'raftmq_node_ready{job="saved",instance="b"}', values: 1x1700}
-      - {series: 'raftmq_last_backup_timestamp_seconds{job="saved",instance="b"}', values: 0+60x1700}
+      - {series: 'raftmq_last_backup_timestamp_seconds{job="saved",instance="b"}', values: 0+60x1500}
     alert_rule_test:
       - {eval_time: 26h, alertname: RaftMQNoBackup}
       - eval_time: 27h

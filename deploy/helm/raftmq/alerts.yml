@@ -69,7 +69,7 @@ groups:
           description: "Find out why the backup job has stopped, and run raftmq backup."
 
       - alert: RaftMQNoBackup
-        expr: count by (job) (raftmq_node_ready and on (job) raftmq_node_ready offset 26h) unless count by (job) (raftmq_last_backup_timestamp_seconds)
+        expr: count by (job) (raftmq_node_ready and on (job) raftmq_node_ready offset 26h) unless count by (job) (last_over_time(raftmq_last_backup_timestamp_seconds[26h]))
         for: 10m
         labels: {severity: warning}
         annotations:
