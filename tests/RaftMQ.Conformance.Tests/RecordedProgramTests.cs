@@ -20,6 +20,7 @@ public sealed class RecordedProgramTests
     [FullData("amqp10.txt.br", 3, 150)]
     [InlineData("stream-cases.txt", 3, 9)]
     [InlineData("quorum-counts.txt", 1, 6)]
+    [InlineData("rare-differences.txt", 1, 3, 1)]
     public async Task No_program_shows_a_difference_that_is_not_allowed(
         string file, int nodes, int programs, int cutShortOneIn = 6)
     {

@@ -29,13 +29,15 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
             SettlesCommitTogether),
         new("messages that move at the same time", "stronger: they move atomically",
             OrdersArrivals, ChoosesAnotherConsumer, ReturnsTogether, DeliversHeadBeforeDropping, SendsNothingToClosingChannel,
-            CascadesInOneStep, DeadLettersKeepTheirPlaces, RejectsInDeliveryOrder, ReturnsPastClosingConsumer),
+            CascadesInOneStep, DeadLettersKeepTheirPlaces, RejectsInDeliveryOrder, ReturnsPastClosingConsumer,
+            StoresCopyBeforeDeadLetter),
         new("waits", "stronger: they end sooner",
             RetriesDeadLetterSooner, RetriesWithoutCopies, ExpiresNewHeadSooner, ResumesActiveConsumerSooner),
         new("`x-delivery-count` of a dead letter", "an exception: a message has no room for it", CountsNoClosedChannels)
         {
             EndsProgram = false,
         },
+        Undone("an expired message in a count", "the message is dropped right after the reply", UndoExpiredHead),
         new("a `global` prefetch", "only allows more", SharesQuorumPrefetch),
         new("what RaftMQ refuses", "refused loudly", RefusesType, RefusesPattern, RefusesHashHeader),
         new("lost messages", "stronger: nothing is lost", IgnoresTagOfDeletedQueue, KeepsRedeclaredQueue),
@@ -81,7 +83,6 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         },
         Undone("counts of a stream", "stronger: they are exact", UndoCountOfStream) with { Predicates = [CountsLastChunk] },
         Undone("`available` of a waiting receiver", "the field has one meaning", UndoAvailable),
-        Undone("an expired message in a count", "the message is dropped right after the reply", UndoExpiredHead),
         new("a missing permission", "stronger: the other links stay", KeepsSession, ChecksPermissionFirst)
         {
             EndsProgram = false,
@@ -119,7 +120,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
             return null;
         }
 
-        foreach (AllowedDifference row in OfAmqp10.Where(row => row.Undo is not null && history.UsesAmqp10))
+        foreach (AllowedDifference row in General.Concat(history.UsesAmqp10 ? OfAmqp10 : []).Where(row => row.Undo is not null))
         {
             difference = new Difference(
                 difference.Recording, difference.Recording.Steps.Count - 1, [.. row.Undo!(difference, history)]);

@@ -135,6 +135,17 @@ internal static class Causes
                 && difference.Step.Name is not ("basic.consume" or "basic.get")));
 
     /// <summary>
+    /// Recognises that one publish has reached a queue twice: directly, and as the dead letter of a queue with a TTL of 0. Only
+    /// the direct copy expires, and it leaves sooner if it comes first.
+    /// </summary>
+    public static bool StoresCopyBeforeDeadLetter(Difference difference, History history) =>
+        difference is { IsOnlyInMessages: true, OtherCounts: [(var queue, -1)] } && history.IsQuorum(queue)
+        && history.Queues.Any(source => source != queue && history.Has(source, "dead-letter-exchange")
+            && history.SettingsOf(source).Any(setting => setting is ("message-ttl", 0L or TypedInteger { Value: 0 })))
+        && difference.Recording.Steps.Any(step => Setting.IsShortTime(step.Fields.GetValueOrDefault("expiration"))
+            && (step.Fields.Text("exchange") != "" || step.Headers.ContainsKey("CC") || step.Headers.ContainsKey("BCC")));
+
+    /// <summary>
     /// Recognises that delayed dead letters are forwarded in a different order. Several messages were dead-lettered together, and
     /// had to wait in their source queue until their headers were read or until a retry. RaftMQ forwards such messages in queue
     /// order, and RabbitMQ in delivery order. The two orders differ if a message was requeued or has another priority.
