@@ -73,7 +73,7 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
             throw new CommandFailedException(
                 ExitCode.DataRefused,
                 $"{plan.DataFolder} has no data of a node, but a program already listens on {plan.Peers.Listen}; if that is this "
-                + "node, correct the data folder");
+                + "node, correct the data folder, or run the check as a user who may read it");
         }
 
         int? version = running is null && hasData ? ReadClusterVersion(plan) : running?.Features.Version;

@@ -216,9 +216,15 @@ internal sealed class TopologyReader
     {
         var layers = new SettingLayers(QueueDeclaration.WithPresets(declaration.Type));
         layers = _plan.Session.Features.RedeclaresOwnArguments ? layers.After(declaration, out _) : layers;
-        return DifferenceOf(layers.Declaration, declaration) is null ? layers.Declaration : throw ImportPlan.Invalid(
-            $"a queue with {DefinitionExport.Presets} must be durable, and may have none of RabbitMQ's arguments except its type",
-            $"use {QueueJson.Overrides} for its settings");
+        if (DifferenceOf(layers.Declaration, declaration) is { } difference)
+        {
+            throw ImportPlan.Invalid(
+                $"a queue with {DefinitionExport.Presets} must be durable, and may have only its type and, from cluster "
+                + $"version 4 on, valid arguments that only RaftMQ knows ({difference})",
+                $"use {QueueJson.Overrides} for its settings");
+        }
+
+        return layers.Declaration;
     }
 
     private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) =>
