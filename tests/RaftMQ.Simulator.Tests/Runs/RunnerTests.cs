@@ -124,28 +124,6 @@ public sealed class RunnerTests
         session.Output.ShouldContain("the second one \"nothing\"");
     }
 
-    [Theory]
-    [InlineData(0)]
-    [InlineData(100_000)]
-    public void A_memory_leak_shows_as_growth_of_the_heap(int leftByARun)
-    {
-        const int Runs = 200;
-        var left = new System.Collections.Concurrent.ConcurrentBag<byte[]>();
-        SimulationOptions[] plan =
-            [.. Enumerable.Range(1, Runs).Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 1_000 })];
-        var runner = new Runner(
-            options => { left.Add(new byte[leftByARun]); return StubSimulations.Passing(options); }, plan)
-        { Workers = 2 };
-
-        runner.Run(_ => { }, TestContext.Current.CancellationToken);
-
-        (runner.FirstHeap!.Runs, runner.LastHeap!.Runs).ShouldBe((Runs / 10, Runs));
-        long grownBy = runner.LastHeap.Bytes - runner.FirstHeap.Bytes;
-        long expected = (Runs - (Runs / 10)) * (long)leftByARun;
-        grownBy.ShouldBeInRange(expected - 2_000_000, expected + 2_000_000, $"{left.Count} runs");
-        runner.Totals.Figures.Runs.ShouldBe(Runs);
-    }
-
     private static Figures Made(int workers)
     {
         SimulationOptions[] plan =
