@@ -197,6 +197,10 @@ public sealed class ClientConnectionTests : ConnectionTest
         later[0].Dispose();
         Broker.Permit.End();
         await allCalled.Task.WaitAsync(TestCluster.Patience);
+
+        // A callback only posts the close, which runs in a later turn of its connection.
+        await TestCluster.EventuallyAsync(() => !later[1].Closes.IsEmpty);
+        await later[0].EnterAsync(() => Task.FromResult(true));
         later.Select(connection => string.Concat(connection.Closes)).ShouldBe(["", "CutOff"]);
     }
 
