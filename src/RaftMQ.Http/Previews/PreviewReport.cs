@@ -33,6 +33,11 @@ internal static class PreviewReport
     /// <summary>Only one policy applies to a queue. An operator must not rely on a limit that has no effect.</summary>
     private static string NoteOnPrecedence(Preview preview, Caller caller)
     {
+        if (preview.Effects is { Outranked: null })
+        {
+            return "; the node would need too much time to find out where another policy takes precedence";
+        }
+
         Utf8Text[] winners =
         [
             .. from match in preview.Effects?.Outranked ?? []

@@ -40,7 +40,9 @@ internal sealed class Baseline(QueueEngine engine)
             Exchanges = Difference.Between(_exchanges, ExchangesOf(after), each => (each.VirtualHost, each.Name)),
             Bindings = Difference.Between(_bindings, after.Bindings(), each => each.Id),
             Policies = policies,
-            Outranked = policies is [{ After: { } policy }] ? [.. OutrankedMatchesOf(policy, existing)] : [],
+            Outranked = policies is [{ After: { } policy }]
+                ? OutrankedMatchesOf(policy, existing, after.Limits.MaxWorkPerRequest)
+                : [],
             Offsets = [.. existing.SelectMany(OffsetsOf)],
             ErasedTrash = [.. ErasedIn(after)],
             RestorableObjects = added.Where(each => each is { IsOfWholeQueue: true, DeletedHost: null })
@@ -56,18 +58,27 @@ internal sealed class Baseline(QueueEngine engine)
     private static IEnumerable<Queue> QueuesOf(QueueEngine engine) =>
         engine.State.Queues.InOrder.Where(queue => queue.Traits.IsListed || queue.IsDelayQueue);
 
-    private static IEnumerable<OutrankedMatch> OutrankedMatchesOf(Policy policy, IEnumerable<Queue> queues)
+    /// <summary>The change itself does not match these names, so its limit of work does not cover them.</summary>
+    private static List<OutrankedMatch>? OutrankedMatchesOf(Policy policy, IEnumerable<Queue> queues, long maxSteps)
     {
+        List<OutrankedMatch> matches = [];
+        long steps = 0;
         foreach (Queue queue in queues.Where(queue => queue.Name.VirtualHost == policy.VirtualHost))
         {
-            long steps = 0;
             Policy? winner = policy.IsOperator ? queue.Layers.OperatorPolicy : queue.Layers.Policy;
             if (winner is not null && winner.Name != policy.Name
                 && policy.Matches(RabbitKey.TargetOf(queue.Settings.Type), new Utf8Text(queue.Name.Utf8), ref steps))
             {
-                yield return new OutrankedMatch(queue.Name, queue.OwningUser, winner.Name);
+                matches.Add(new OutrankedMatch(queue.Name, queue.OwningUser, winner.Name));
+            }
+
+            if (steps > maxSteps)
+            {
+                return null;
             }
         }
+
+        return matches;
     }
 
     private static IEnumerable<TrashEntry> KeptIn(QueueEngine engine) =>

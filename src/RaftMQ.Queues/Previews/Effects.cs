@@ -12,8 +12,11 @@ public sealed record Effects
 
     public required IReadOnlyList<Difference<Policy>> Policies { get; init; }
 
-    /// <summary>If a single policy is set: the queues that it matches, but in which another policy takes precedence.</summary>
-    public required IReadOnlyList<OutrankedMatch> Outranked { get; init; }
+    /// <summary>
+    /// If a single policy is set: the queues that it matches, but in which another policy takes precedence. Null if finding them
+    /// takes too much work.
+    /// </summary>
+    public required IReadOnlyList<OutrankedMatch>? Outranked { get; init; }
 
     /// <summary>Only of the streams that exist in both states.</summary>
     public required IReadOnlyList<Difference<ReaderOffset>> Offsets { get; init; }

@@ -165,6 +165,20 @@ public sealed class DryRunTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_search_for_a_policy_that_takes_precedence_is_bounded()
+    {
+        var queues = new JsonArray(
+            [.. Enumerable.Range(0, 250).Select(i => new JsonObject { ["name"] = $"{i}".PadLeft(250, 'a') })]);
+        await _service.Post(Definitions, new JsonObject { ["queues"] = queues }.ToJsonString());
+        await _service.Put("/v1/policies/old", $$"""{"pattern": "^a", "priority": 5, "settings": {{Small}} }""");
+        string costly = $$"""{"pattern": "(a|aa){1,60}b", "settings": {{Small}} }""";
+
+        PreviewResponse preview = PreviewOf(await _service.Put("/v1/policies/new?dryRun=true", costly));
+
+        preview.Summary.ShouldEndWith("too much time to find out where another policy takes precedence");
+    }
+
+    [Fact]
     public async Task The_list_is_bounded_and_the_totals_are_not()
     {
         var queues = new JsonArray([.. Enumerable.Range(0, 250).Select(i => new JsonObject { ["name"] = $"q{i}" })]);
