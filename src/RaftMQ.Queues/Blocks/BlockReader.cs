@@ -45,6 +45,17 @@ internal struct BlockReader
         return true;
     }
 
+    /// <summary>Moves forward. False if the block has no message with this position.</summary>
+    public bool TryMoveTo(ulong position)
+    {
+        while (Position < position && MoveNext())
+        {
+            // Each message is the difference to the one before.
+        }
+
+        return Position == position;
+    }
+
     /// <summary>The origin of the current message; null if it has none.</summary>
     public Origin? ReadOrigin()
     {

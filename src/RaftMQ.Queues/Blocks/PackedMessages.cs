@@ -137,12 +137,7 @@ internal sealed class PackedMessages(EngineMemory memory, uint queue, ulong hold
             _reader = new BlockReader(block.Encoded);
         }
 
-        while (_reader.Position < position && _reader.MoveNext())
-        {
-            // Each message is the difference to the one before.
-        }
-
-        Invariant.Require(_reader.Position == position, "a block has each message that its bits name");
+        Invariant.Require(_reader.TryMoveTo(position), "a block has each message that its bits name");
     }
 
     private void CountBlock(ulong start, in Block block, int sign)

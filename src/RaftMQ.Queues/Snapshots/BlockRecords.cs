@@ -40,6 +40,18 @@ internal static class BlockRecords
         (reader.UInt64(), reader.UInt64() | ((UInt128)reader.UInt64() << 64), (int)reader.Number(MaxBytes));
 
     /// <summary>
+    /// Decodes the first message that has not left. A restore reads the head of each queue before it knows the hash of the state,
+    /// so a check must read it, too.
+    /// </summary>
+    /// <exception cref="FormatException">The block is invalid.</exception>
+    public static void VerifyHead(ulong start, in Block block)
+    {
+        var reader = new BlockReader(block.Encoded);
+        Require(reader.TryMoveTo(start + (ulong)UInt128.TrailingZeroCount(block.Present)), "a block lacks its first message");
+        reader.ReadOrigin();
+    }
+
+    /// <summary>
     /// Decodes all messages and origins, and encodes them again. The header has the hash of the messages from before the first
     /// encoding. So equal bytes prove that the block gives back what was packed.
     /// </summary>

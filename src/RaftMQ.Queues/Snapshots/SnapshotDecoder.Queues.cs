@@ -102,7 +102,6 @@ internal sealed partial class SnapshotDecoder
         {
             (ulong start, UInt128 present, int bytes) = Next(BlockRecords.Read);
             Require(start == packed.StartOf(start) && (last is null || start > last) && present != 0, "a block is out of place");
-            last = start;
             byte[] encoded = lent?.MoveNext() == true ? lent.Current.Block.Encoded : new byte[bytes];
             for (int at = 0; at < bytes; at += BlockRecords.PieceBytes)
             {
@@ -123,7 +122,13 @@ internal sealed partial class SnapshotDecoder
                 BlockRecords.Verify(start, block, _state);
             }
 
+            if (last is null)
+            {
+                BlockRecords.VerifyHead(start, block);
+            }
+
             messages.AddBlock(packed, start, block);
+            last = start;
         }
     }
 

@@ -21,7 +21,9 @@ public sealed class SnapshotCheckTests
     public void The_check_refuses_a_changed_snapshot_for_the_same_reason_as_a_restore()
     {
         HashSet<string?> errors = [];
-        for (int seed = 1; seed <= Effort.Of(quick: 2, gate: 8, full: 50); seed++)
+
+        // Seed 23 has a queue whose head is packed.
+        foreach (int seed in Enumerable.Range(1, Effort.Of(quick: 1, gate: 7, full: 50)).Union([23]))
         {
             var comparison = new Comparison();
             var history = new RandomHistory(seed, comparison.Model);
