@@ -238,6 +238,9 @@ public sealed class DiagnosisSession
             _ => [],
         };
 
+        private string[] IgnoredGroups =>
+            Info.Settings is { IsStream: false, MaxPerGroup: 0 } ? ["the group of a message (it needs maxPerGroup)"] : [];
+
         public (QueueInfo, QueueDiagnosis) For(Caller caller, IEnumerable<ListedConsumer> consumers, bool withHints = true)
         {
             FindingResponse[] findings = Array.ConvertAll(Reports, report => report.For(caller, consumers, withHints));
@@ -245,6 +248,7 @@ public sealed class DiagnosisSession
             [
                 .. new EffectiveSettings(Info.Layers) { Features = caller.Broker.Features }.Idle,
                 .. Statistics.HasIgnoredOptions ? IgnoredOptions : [],
+                .. Statistics.HasIgnoredGroups ? IgnoredGroups : [],
                 .. UnknownStates,
             ];
             return (Info, new QueueDiagnosis(findings[0].State, findings[0].Text, findings, Muted)

@@ -14,6 +14,10 @@ public static class MessageGroup
     internal static Field? HeaderOf(in MessageContent content) =>
         MessageProperties.FindHeader(content.Properties, HeaderInUtf8.Bytes.Span);
 
+    /// <summary>Whether a message has the header. Most have not, and the vectorised search saves parsing their headers.</summary>
+    internal static bool IsNamedIn(in MessageContent content) =>
+        content.Properties.Span.IndexOf(HeaderInUtf8.Bytes.Span) >= 0 && HeaderOf(content) is not null;
+
     internal static bool IsValid(in Field header) => header is { Type: 'S' or 'x', Value.Length: > 0 and <= byte.MaxValue };
 
     /// <summary>A hash of 63 bits. Two groups with the same hash become one group: slower, but still in order.</summary>

@@ -205,6 +205,7 @@ internal sealed partial class Publishing
     /// </summary>
     private bool TryReadGroup(in MessageContent content)
     {
+        NoteIgnoredGroup(content);
         (int queues, bool mustBeValid) = (0, false);
         foreach (Queue queue in _targets)
         {
@@ -224,6 +225,18 @@ internal sealed partial class Publishing
         bool isValid = header is not { } found || MessageGroup.IsValid(found);
         _group = (isValid ? MessageGroup.IdOf(header?.Value ?? content.RoutingKey) : 0, isValid && header is not null);
         return isValid || !mustBeValid;
+    }
+
+    /// <summary>Lets the diagnosis name the queues that get messages with a group, but keep no order within groups.</summary>
+    private void NoteIgnoredGroup(in MessageContent content)
+    {
+        if (MessageGroup.IsNamedIn(content))
+        {
+            foreach (Queue queue in _targets)
+            {
+                queue.HasIgnoredGroups |= !queue.StoresGroups;
+            }
+        }
     }
 
     private Origin DelayedOriginOf(in Publish publish)

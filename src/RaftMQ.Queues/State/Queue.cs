@@ -179,6 +179,9 @@ internal sealed class Queue(
     /// <inheritdoc cref="QueueStatistics.HasIgnoredOptions"/>
     public bool HasIgnoredOptions { get; set; }
 
+    /// <inheritdoc cref="QueueStatistics.HasIgnoredGroups"/>
+    public bool HasIgnoredGroups { get; set; }
+
     /// <summary>Only <see cref="Trashing.TakeAll"/> replaces the messages.</summary>
     public QueueMessages Messages { get; set; } = new(memory, host, id, name.IsOfExchange);
 
@@ -469,6 +472,7 @@ internal sealed class Queue(
         IsAtLimit = IsAtLimit,
         Refused = Refused,
         HasIgnoredOptions = HasIgnoredOptions,
+        HasIgnoredGroups = HasIgnoredGroups,
         HasFreeConsumer = Consumers.Count > 0 && Consumers.Next(this, idle: false) != 0,
     };
 

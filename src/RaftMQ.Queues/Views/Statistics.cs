@@ -60,6 +60,9 @@ public readonly record struct QueueStatistics(uint Id, uint VirtualHost, ulong C
     /// to live. Not replicated.
     /// </summary>
     public bool HasIgnoredOptions { get; init; }
+
+    /// <summary>Whether a message with a group was published to a queue without groups. Not replicated.</summary>
+    public bool HasIgnoredGroups { get; init; }
 }
 
 /// <summary>An amount for each state of messages, as RabbitMQ counts them.</summary>

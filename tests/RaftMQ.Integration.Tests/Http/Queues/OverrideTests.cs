@@ -175,6 +175,21 @@ public sealed class OverrideTests
     }
 
     [Fact]
+    public async Task The_diagnosis_names_a_group_until_the_queue_has_groups()
+    {
+        const string Named = "the group of a message (it needs maxPerGroup)";
+        await using Service service = await StartAsync();
+        await service.Put(Jobs);
+
+        await service.Post(Jobs + "/messages", """{"body":"m","headers":{"topic":"x-group-id"}}""");
+        (await service.Get(Jobs + "?diagnose=true")).Body.ShouldNotContain(Named);
+        await service.Post(Jobs + "/messages", """{"body":"m","headers":{"x-group-id":"order-7"}}""");
+        (await service.Get(Jobs + "?diagnose=true")).Body.ShouldContain(Named);
+        await service.Patch(Jobs, """{"maxPerGroup":1}""");
+        (await service.Get(Jobs + "?diagnose=true")).Body.ShouldNotContain(Named);
+    }
+
+    [Fact]
     public async Task The_diagnosis_names_a_priority_until_the_queue_has_priorities()
     {
         const string Named = "the priority of a message (it needs maxPriority)";
