@@ -72,6 +72,27 @@ public sealed class TruthTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
+    public async Task The_notice_of_a_change_counts_its_dead_letters()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        var arguments = new Dictionary<string, string>
+        {
+            ["x-dead-letter-exchange"] = "",
+            ["x-dead-letter-routing-key"] = "spilled",
+        };
+        await cluster.SendAsync("PUT /api/queues/%2F/spilled", new { durable = true });
+        await cluster.SendAsync("PUT /api/queues/%2F/spilling", new { durable = true, arguments });
+        await cluster.PublishAsync("spilling", "1", "2", "3", "4", "5");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "policies");
+        await tab.BeginAsync("Add policy", ("Name", "spill"), ("Pattern", "^spilling$"), ("Definition", "max-length=2"));
+        await Expect(tab.Dialog()).ToContainTextAsync("Preview:");
+
+        await tab.SubmitAsync();
+
+        await Expect(tab.Page.Locator(".notice")).ToContainTextAsync("Saved spill. This has dead-lettered about 3 messages.");
+    }
+
+    [BrowserFact]
     public async Task A_permanent_purge_asks_again_if_more_messages_have_come()
     {
         ConsoleCluster cluster = await shared.GetAsync();

@@ -20,7 +20,7 @@ function previewOf({ method, path, body }) {
 }
 
 /** @typedef {Resource<Api.PreviewResponse> & {confirm: (removesAll: boolean) => Promise<Effect>}} PreviewState */
-/** @typedef {{holds: boolean, mayDrop: boolean}} Effect */
+/** @typedef {{holds: boolean, mayDrop: boolean, deadLettered?: number}} Effect */
 
 /** Messages keep arriving, so a count may grow by this share before the user must confirm again. */
 const TOLERANCE = 0.1;
@@ -78,7 +78,8 @@ export function usePreview(change) {
             setResult({ data, path });
         }
 
-        return { holds, mayDrop: isHarmful(data ?? shown.data) };
+        const latest = data ?? shown.data;
+        return { holds, mayDrop: isHarmful(latest), deadLettered: latest?.deadLettered };
     }
 
     return { ...shown, confirm };

@@ -1,5 +1,6 @@
 // The action whose dialog is open (components/action.js), and the sending of its request.
 import { ApiError, send } from './api.js';
+import { count } from './format.js';
 import { useState } from './preact.js';
 import { required } from './required.js';
 import { refresh } from './resource.js';
@@ -69,7 +70,8 @@ export function useSubmission(action, request, { values, now, vhost, preview, wa
             const findDrops = mayDrop ? await watchDrops((await action.reverse?.(sent)) ?? [], action.mayErase) : null;
             const answer = await (action.send ? action.send(sent, values) : send(sent));
             const result = required(action.done)(answer, values, now);
-            finish(action, typeof result === 'string' ? { notice: result } : result, { vhost, drops: await findDrops?.() });
+            const drops = withDeadLetters(await findDrops?.(), effect.deadLettered);
+            finish(action, typeof result === 'string' ? { notice: result } : result, { vhost, drops });
         } catch (failure) {
             const error = /** @type {ApiError} */ (failure);
             const mayBeDone = isRepeated || error.isOutcomeUnknown;
@@ -89,13 +91,26 @@ export function useSubmission(action, request, { values, now, vhost, preview, wa
 }
 
 /**
+ * Dead letters leave no entry in the trash, so their number comes from the preview.
+ * @param {Maybe<Notice>} drops @param {number} [deadLettered] @returns {Maybe<Notice>}
+ */
+function withDeadLetters(drops, deadLettered) {
+    if (!deadLettered) {
+        return drops;
+    }
+
+    const notice = `This has dead-lettered about ${count(deadLettered, 'message')}.`;
+    return drops ? { ...drops, notice: `${drops.notice} ${notice}` } : { notice };
+}
+
+/**
  * `drops` says what a setting has removed besides.
  * @param {AnyAction} action @param {Notice | AnyAction} result @param {{vhost: IfAny<string>, drops: Maybe<Notice>}} context
  */
 function finish(action, result, { vhost, drops }) {
     const isOpen = current.value.action === action;
     if ('notice' in result) {
-        const notice = drops ? { ...drops, notice: `${result.notice} ${drops.notice}` } : result;
+        const notice = drops ? { ...result, ...drops, notice: `${result.notice} ${drops.notice}` } : result;
         current.update({ result: { ...notice, vhost }, ...(isOpen && { action: null }) });
     } else if (isOpen || (!result.request && !current.value.action)) {
         current.update({ action: result, ...(drops && { result: { ...drops, vhost } }) });
