@@ -12,7 +12,7 @@ internal static class ManagementApi
 
     public static void Map(IEndpointRouteBuilder routes)
     {
-        RouteGroupBuilder api = routes.MapGroup(Prefix);
+        RouteGroupBuilder api = routes.MapGroup(Prefix).RefusesDryRun();
         NodeRoutes.Map(api);
         HealthRoutes.Map(api);
         FeatureRoutes.Map(api);
@@ -28,6 +28,6 @@ internal static class ManagementApi
         new PolicyRoutes(isOperator: true).Map(api);
         ConnectionRoutes.Map(api);
         Metrics.MetricsEndpoint.MapOfRabbitMq(routes);
-        DefinitionRoutes.Map(api);
+        DefinitionRoutes.Map(routes.MapGroup(Prefix));
     }
 }

@@ -22,7 +22,7 @@ internal static class MessageRoutes
             Properties = Messages.NewMessages.Encode(properties),
         };
         NewMessage message = NewMessage.From(host.Id, content, context.Caller()) with { MayBePartial = true };
-        PublishResult result = (await context.Session().Messages.PublishAsync([message]))[0];
+        PublishResult result = (await context.Session().Messages.PublishAsync([message], IdempotencyKey.Of(context).Text))[0];
         if (result.Problem is { } problem)
         {
             throw new ProblemException(problem);

@@ -15,7 +15,8 @@ internal static class QueueRoutes
 
     private static async Task PurgeAsync(HttpContext context)
     {
-        await context.Session().Queues.PurgeAsync(await context.QueueAsync(), includeParked: true);
+        await context.Session().Queues.PurgeAsync(
+            await context.QueueAsync(), includeParked: true, IdempotencyKey.Of(context).Text);
         ManagementResponse.Done(context);
     }
 

@@ -24,6 +24,22 @@ internal static class DryRun
         .AddEndpointFilter(
             (call, next) => call.HttpContext.Request.Query[Name] == "true" ? PreviewAsync(call, next) : next(call));
 
+    /// <summary>
+    /// Lets routes that ignore unknown parameters refuse <c>dryRun</c>, however it is spelled. Its sender expects no change.
+    /// </summary>
+    public static RouteGroupBuilder RefusesDryRun(this RouteGroupBuilder routes) => routes.AddEndpointFilter((call, next) =>
+    {
+        HttpRequest request = call.HttpContext.Request;
+        if (!HttpMethods.IsGet(request.Method) && request.Query.Keys.FirstOrDefault(IsSpellingOfName) is { } name)
+        {
+            throw FieldRule.Refused(
+                name, Reason.UnknownField, $"this request has no parameter \"{name}\", and nothing was changed",
+                $"for a preview, send the change to /v1 with {Name}=true");
+        }
+
+        return next(call);
+    });
+
     public static bool IsAllowedBy(IEnumerable<object> metadata) => metadata.Contains(Parameter);
 
     /// <summary>
@@ -37,6 +53,9 @@ internal static class DryRun
             PreviewResponse preview = await RunAsync(context, _ => handler(context));
             await ResultOf(preview).ExecuteAsync(context);
         });
+
+    private static bool IsSpellingOfName(string key) =>
+        key.Replace("-", "").Replace("_", "").Equals(Name, StringComparison.OrdinalIgnoreCase);
 
     private static async ValueTask<object?> PreviewAsync(EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
         ResultOf(await RunAsync(call.HttpContext, async session =>

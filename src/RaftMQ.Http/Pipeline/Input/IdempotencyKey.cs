@@ -6,12 +6,14 @@ internal sealed record IdempotencyKey(string? Text)
 {
     private static readonly IdempotencyKey None = new(Text: null);
 
+    public static ValueTask<IdempotencyKey?> BindAsync(HttpContext context) => new(Of(context));
+
     /// <exception cref="ProblemException">The header is malformed.</exception>
-    public static ValueTask<IdempotencyKey?> BindAsync(HttpContext context)
+    public static IdempotencyKey Of(HttpContext context)
     {
         if (!context.Request.Headers.TryGetValue(HeaderNames.IdempotencyKey, out StringValues values))
         {
-            return new(None);
+            return None;
         }
 
         string text = values[0] ?? "";
@@ -23,7 +25,7 @@ internal sealed record IdempotencyKey(string? Text)
             _ when wrong >= 0 => $"it holds {(text[wrong] == ' ' ? "a space" : $"U+{(int)text[wrong]:X4}")}",
             _ => null,
         };
-        return fault is null ? new(new IdempotencyKey(text))
+        return fault is null ? new IdempotencyKey(text)
             : throw new ProblemException(new Problem(Reason.BadIdempotencyKey, fault));
     }
 }

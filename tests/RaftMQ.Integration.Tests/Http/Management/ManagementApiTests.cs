@@ -9,6 +9,25 @@ public sealed class ManagementApiTests
 {
     private const string Queue = "/api/queues/%2F/jobs";
 
+    [Fact]
+    public async Task A_repeated_publish_or_purge_with_an_idempotency_key_is_executed_once()
+    {
+        const string Publish = "/api/exchanges/%2F/amq.default/publish";
+        const string Message = """{"properties":{},"routing_key":"jobs","payload":"m"}""";
+        await using Service service = await Service.StartAsync();
+        service.Login = "guest:guest";
+        await service.Put(Queue, """{"durable":true}""");
+
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            (await service.Send(HttpMethod.Delete, Queue + "/contents", null, "purge")).Status.ShouldBe(204);
+            (await service.Send(HttpMethod.Post, Publish, Message, "publish")).ShouldRespond(200, """{"routed":true}""");
+        }
+
+        JsonElement queue = (await service.Get("/v1/queues/jobs")).Json;
+        (queue.GetProperty("published").GetInt32(), queue.GetProperty("ready").GetInt32()).ShouldBe((1, 1));
+    }
+
     [Theory]
     [InlineData("x-delayed-message", """{"x-delayed-type":"topic"}""", """{"x-delayed-type":"direct"}""")]
     [InlineData("x-delayed-message", """{"x-delayed-type":"topic"}""", "{}")]

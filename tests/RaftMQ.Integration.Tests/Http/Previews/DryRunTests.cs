@@ -237,6 +237,25 @@ public sealed class DryRunTests : IAsyncLifetime
     public async Task A_misspelled_dry_run_is_refused(string path) =>
         (await _service.Patch(path, """{"maxQueues": 5}""")).Status.ShouldBe(400);
 
+    [Theory]
+    [InlineData("DELETE", "/api/queues/%2F/jobs?dryRun=true")]
+    [InlineData("DELETE", "/api/queues/%2F/jobs/contents?dry-run=true")]
+    [InlineData("DELETE", "/api/vhosts/%2F?DRY_RUN")]
+    [InlineData("PUT", "/api/queues/%2F/other?x=1&dryrun=1")]
+    [InlineData("POST", "/api/definitions?dryRun=true")]
+    public async Task The_management_API_refuses_a_dry_run_that_it_cannot_make(string method, string target)
+    {
+        await _service.Put("/v1/queues/jobs");
+        await PublishAsync("jobs", 3);
+        (ulong, ulong) state = _service.Node.State;
+
+        Reply reply = await _service.Send(new HttpMethod(method), target, method == "DELETE" ? null : "{}");
+
+        reply.Status.ShouldBe(400);
+        reply.Body.ShouldContain("dry");
+        _service.Node.State.ShouldBe(state);
+    }
+
     private static PreviewResponse PreviewOf(Reply reply)
     {
         (reply.Status, reply.Header("Content-Type")).ShouldBe((200, PreviewResponse.MediaType), reply.Body);
