@@ -49,6 +49,10 @@ public sealed record ClientErrorReport(
     /// <summary>The error condition of AMQP 1.0, such as amqp:not-found. The text begins with it.</summary>
     public string? Condition { get; init; }
 
+    /// <summary>Whether a login or a permission was missing. Only the node that has recorded the error knows that.</summary>
+    [JsonIgnore]
+    public bool IsAccessDenied { get; init; }
+
     /// <summary>The code and the text.</summary>
     public string FormatReason() => $"{FormatCode()} {Text}".TrimStart();
 

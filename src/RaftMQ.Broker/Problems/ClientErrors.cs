@@ -42,7 +42,7 @@ public sealed partial class ClientErrors
     /// <param name="kind">One of the constants of <see cref="ClientErrorReport"/>.</param>
     /// <param name="cause">The broker's problem that the error translates; null if the protocol has found the error.</param>
     public static ClientErrorReport Describe(string kind, string protocol, string text, Problem? cause) =>
-        new(kind, protocol, text) { Queue = cause?.WantedQueue };
+        new(kind, protocol, text) { Queue = cause?.WantedQueue, IsAccessDenied = cause is { IsAccessDenied: true } };
 
     /// <summary>Records that the node closes the socket of a client that it does not know.</summary>
     public void RecordClosed(string protocol, EndPoint? remote, string reason) =>
@@ -194,8 +194,10 @@ public sealed partial class ClientErrors
             bool isHarmless = error.Routine && error.Kind != ClientErrorReport.RequestRefused;
             (string code, long suppressed) = (error.FormatCode() ?? "-", group.Unlogged - 1 + tenant.Unlogged);
             (group.Unlogged, tenant.Unlogged) = (0, 0);
+            bool isAudited =
+                error.IsAccessDenied || error.Kind is ClientErrorReport.LoginRefused or ClientErrorReport.RequestRefused;
             LogError(
-                error.Kind is ClientErrorReport.LoginRefused or ClientErrorReport.RequestRefused ? _audit : _logger,
+                isAudited ? _audit : _logger,
                 isHarmless ? LogLevel.Information : LogLevel.Warning, error.Kind, error.Protocol, error.Address,
                 error.ClientName ?? "", error.User ?? "-", error.Vhost ?? "-", code, error.Text, suppressed);
         }

@@ -141,6 +141,22 @@ public sealed partial class ClientErrorsTests
         (audit.Lines.Count, _log.Lines.Count).ShouldBe((lines, 1 - lines));
     }
 
+    [Theory]
+    [InlineData(ClientErrorReport.ChannelClosed)]
+    [InlineData(ClientErrorReport.LinkClosed)]
+    [InlineData(ClientErrorReport.ConnectionClosed)]
+    public void A_missing_permission_is_part_of_the_audit_log_whatever_it_has_closed(string kind)
+    {
+        var audit = new RecordedLog();
+        var errors = new ClientErrors(_log, audit, _clock, node: 1);
+
+        errors.Record(ClientErrors.Describe(kind, "amqp", "forbidden", new Problem(Reason.NotPermitted)));
+        errors.Record(ClientErrors.Describe(kind, "amqp", "wrong", new Problem(Reason.BadValue)));
+
+        audit.Lines.ShouldHaveSingleItem().ShouldContain("forbidden");
+        _log.Lines.ShouldHaveSingleItem().ShouldContain("wrong");
+    }
+
     [Fact]
     public void The_texts_of_a_client_are_short_and_cannot_forge_a_line()
     {
