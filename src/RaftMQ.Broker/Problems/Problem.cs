@@ -116,6 +116,11 @@ public sealed record Problem(Reason Reason, string? What = null)
     public static Problem Of(Reason reason, string what, string? advice = null) =>
         new(reason, what) { Advice = advice, IsComplete = true };
 
+    /// <summary>This problem has stopped a request of several steps. A step with an unknown outcome may have done more.</summary>
+    /// <param name="done">What the earlier steps have done, as a clause.</param>
+    public Problem After(string done) =>
+        new(Reason.PartlyDone, $"{done}{(Reason == Reason.OutcomeUnknown ? ", and perhaps more" : "")}; {Text}") { Cause = this };
+
     public ProblemResponse ToResponse() => ProblemResponse.Of(Reason, Detail) with
     {
         Queue = Queue,

@@ -321,8 +321,7 @@ public sealed class QueueSession(BrokerSession session)
             OperationResult result = await session.SubmitAsync(session.Encode(next(last)), session.Aborted);
             if (session.ProblemOf(result, session.Usual($"{queue}")) is { } problem)
             {
-                string done = Plural.Of(messages, "message is", "messages are");
-                throw new ProblemException(new Problem(Reason.PartlyDone, $"{done} done; {problem.Text}") { Cause = problem });
+                throw new ProblemException(problem.After($"{Plural.Of(messages, "message is", "messages are")} done"));
             }
 
             last = result.Reply.Purged;

@@ -244,8 +244,7 @@ internal sealed class Restore(BrokerSession session, TrashInfo entry, RestoreTra
         };
         string? done = _messages > 0 ? $"{Plural.Of(_messages, "message is", "messages are")} back"
             : _isCreated ? "the queue is back without its messages" : null;
-        return problem is null || done is null ? problem
-            : new Problem(Reason.PartlyDone, $"{done}; {problem.Text}") { Cause = problem, Advice = null };
+        return problem is null || done is null ? problem : problem.After(done) with { Advice = null };
 
         Problem Blocked(string what, string advice) =>
             Problem.Of(Reason.RestoreBlocked, $"{what}, so the trash keeps the messages", advice) with { Queue = $"{Target}" };
