@@ -93,7 +93,20 @@ public sealed class FrameworkFeatureTests
         await channel.BasicAckAsync(got.DeliveryTag, multiple: false);
         await channel.BasicPublishAsync("", "out", "2"u8.ToArray());
         await channel.TxCommitAsync();
-        (await channel.MessageCountAsync("out")).ShouldBe(1u);
+        await channel.CloseAsync();
+        await using IChannel next = await connection.CreateChannelAsync();
+        (await next.MessageCountAsync("in"), await next.MessageCountAsync("out")).ShouldBe((0u, 1u));
+
+        await next.ExchangeDeclareAsync("gone", "fanout");
+        await next.TxSelectAsync();
+        await next.BasicAckAsync((await GetAsync(next, "out")).DeliveryTag, multiple: false);
+        await next.BasicPublishAsync("", "in", "3"u8.ToArray());
+        await next.BasicPublishAsync("gone", "", "4"u8.ToArray());
+        await next.ExchangeDeleteAsync("gone");
+        await Should.ThrowAsync<RabbitMQ.Client.Exceptions.OperationInterruptedException>(() => next.TxCommitAsync());
+        await using IChannel last = await connection.CreateChannelAsync();
+        (await GetAsync(last, "out")).Redelivered.ShouldBeTrue();
+        (await last.MessageCountAsync("in")).ShouldBe(0u);
     }
 
     [Fact]

@@ -90,25 +90,28 @@ public sealed class BridgeAndToolTests : MqttTest
     {
         await Cluster.DoAsync(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessageBytes, 0x1000)));
         Device bridge = await OpenAsync();
-        long counted = 0;
-        using var listener = new MeterListener { InstrumentPublished = ListenToRefusals };
-        listener.SetMeasurementEventCallback<long>((_, messages, tags, _) => Interlocked.Add(
-            ref counted, tags is [{ Value: "mqtt" }, { Value: "message-too-large" }] ? messages : 0));
-        listener.Start();
 
-        await bridge.SendAsync($"10 [ 'MQTT' 84 00 0000 'b' ] 32 [ 't' 0001 {new string('1', 0x4000)} ]");
-        await bridge.ExpectAsync("20 [ 00 00 ]", "40 [ 0001 ]");
-
-        // All tests of this process share the counter, so it may be higher.
-        Interlocked.Read(ref counted).ShouldBeGreaterThanOrEqualTo(1);
-
-        static void ListenToRefusals(Instrument instrument, MeterListener listener)
+        long counted = await CountRefusalsAsync("message-too-large", async () =>
         {
-            if (instrument.Name == MetricTable.Refusals.Name)
-            {
-                listener.EnableMeasurementEvents(instrument);
-            }
-        }
+            await bridge.SendAsync($"10 [ 'MQTT' 84 00 0000 'b' ] 32 [ 't' 0001 {new string('1', 0x4000)} ]");
+            await bridge.ExpectAsync("20 [ 00 00 ]", "40 [ 0001 ]");
+        });
+
+        counted.ShouldBePositive();
+    }
+
+    [Fact]
+    public async Task A_refused_message_that_closes_its_client_is_counted()
+    {
+        Device device = await ConnectAsync("a");
+
+        long counted = await CountRefusalsAsync("bad-value", async () =>
+        {
+            await device.SendAsync($"30 [ '{new string('x', 256)}' 00 01 ]");
+            await device.ExpectCloseAsync("90");
+        });
+
+        counted.ShouldBePositive();
     }
 
     [Fact]
@@ -275,5 +278,25 @@ public sealed class BridgeAndToolTests : MqttTest
         (await device.ReadAsync()).ShouldNotBeNull().ShouldMatch("^9005000100[89].00$");
         await device.ExpectNothingAsync();
         Submitted(OperationKind.EndSession).ShouldBe(0);
+    }
+
+    /// <summary>All tests of this process share the counter, so the result may be too high.</summary>
+    private static async Task<long> CountRefusalsAsync(string reason, Func<Task> act)
+    {
+        long counted = 0;
+        using var listener = new MeterListener { InstrumentPublished = ListenToRefusals };
+        listener.SetMeasurementEventCallback<long>((_, messages, tags, _) => Interlocked.Add(
+            ref counted, tags is [{ Value: "mqtt" }, { Value: string found }] && found == reason ? messages : 0));
+        listener.Start();
+        await act();
+        return Interlocked.Read(ref counted);
+
+        static void ListenToRefusals(Instrument instrument, MeterListener listener)
+        {
+            if (instrument.Name == MetricTable.Refusals.Name)
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        }
     }
 }
