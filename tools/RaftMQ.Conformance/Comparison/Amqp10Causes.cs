@@ -138,24 +138,6 @@ internal static class Amqp10Causes
             && state.Messages == ours.Fields.Integer("available"))
         && ours.With(ours.Fields.With("available", 0L)) is var undone && difference.Missing.Contains(undone) ? undone : ours);
 
-    /// <summary>
-    /// A delivery makes an expired message the head of a quorum queue. Both brokers drop it in the same step, so their states are
-    /// equal. But RaftMQ has counted it for the reply.
-    /// </summary>
-    public static IEnumerable<Method> UndoExpiredHead(Difference difference, History history) => difference.Actual.Select(ours =>
-    {
-        (string? queue, string count) = ours.Name switch
-        {
-            "link.flow" => (history.SubscriptionOf(ours)?.Queue, "available"),
-            "basic.get-ok" => (difference.Step.Queue, "messages"),
-            _ => (null, ""),
-        };
-        return queue is not null && history.IsQuorum(queue) && history.HasShortTime(queue)
-            && difference.Actual.Any(seen => seen.IsDelivery)
-            && difference.Missing.FirstOrDefault(each => each.Name == ours.Name) is { } theirs
-            && theirs.Fields.Integer(count) < ours.Fields.Integer(count) ? Take(ours, theirs, count) : ours;
-    });
-
     /// <summary>The steps that may return messages without a failure: ends of links, and releases after a stop.</summary>
     private static int GivingBack(IReadOnlyList<Method> steps) =>
         steps.Count(step => step.IsOfSession && step.Name is "link.detach" or "session.end" or "connection.close")
@@ -177,7 +159,7 @@ internal static class Amqp10Causes
             each => each.IsDelivery && (each.ConsumerTag, each.LastDeathQueue) == (ours.ConsumerTag, ours.LastDeathQueue)
                 && IsSameMessage(each.Body, ours.Body)) is { } theirs ? undo(theirs, ours) : ours);
 
-    private static Method Take(Method ours, Method theirs, params string[] names) =>
+    public static Method Take(Method ours, Method theirs, params string[] names) =>
         ours.With(Take(ours.Fields, theirs.Fields, names));
 
     private static Method TakeHeaders(Method ours, Method theirs, params string[] names)

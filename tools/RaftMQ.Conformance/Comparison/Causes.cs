@@ -320,6 +320,24 @@ internal static class Causes
         && difference.Extra.Any(seen => seen.Name == Method.QueueState && history.WasRedeclaredAsAutoDelete(seen.Queue)
             && !difference.Missing.Any(theirs => theirs.Queue == seen.Queue && !theirs.Fields.ContainsKey("reply-code")));
 
+    /// <summary>
+    /// A delivery makes an expired message the head of a quorum queue. Both brokers drop it in the same step, so their states are
+    /// equal. But RaftMQ has counted it for the reply.
+    /// </summary>
+    public static IEnumerable<Method> UndoExpiredHead(Difference difference, History history) => difference.Actual.Select(ours =>
+    {
+        (string? queue, string count) = ours.Name switch
+        {
+            "link.flow" => (history.SubscriptionOf(ours)?.Queue, "available"),
+            "basic.get-ok" => (difference.Step.Queue, "messages"),
+            _ => (null, ""),
+        };
+        return queue is not null && history.IsQuorum(queue) && history.HasShortTime(queue)
+            && difference.Actual.Any(seen => seen.IsDelivery)
+            && difference.Missing.FirstOrDefault(each => each.Name == ours.Name) is { } theirs
+            && theirs.Fields.Integer(count) < ours.Fields.Integer(count) ? Amqp10Causes.Take(ours, theirs, count) : ours;
+    });
+
     private static Method WithoutReturns(Method seen) =>
         seen.With(seen.Fields.Without("redelivered").With("headers", seen.Headers.Without("x-delivery-count")));
 
