@@ -30,7 +30,8 @@ internal static class DryRun
     public static RouteGroupBuilder RefusesDryRun(this RouteGroupBuilder routes) => routes.AddEndpointFilter((call, next) =>
     {
         HttpRequest request = call.HttpContext.Request;
-        if (!HttpMethods.IsGet(request.Method) && request.Query.Keys.FirstOrDefault(IsSpellingOfName) is { } name)
+        bool isHarmless = HttpMethods.IsGet(request.Method) || request.Path.StartsWithSegments("/api/previews");
+        if (!isHarmless && request.Query.Keys.FirstOrDefault(IsSpellingOfName) is { } name)
         {
             throw FieldRule.Refused(
                 name, Reason.UnknownField, $"this request has no parameter \"{name}\", and nothing was changed",
