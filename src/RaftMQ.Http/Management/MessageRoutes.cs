@@ -21,9 +21,13 @@ internal static class MessageRoutes
         {
             Properties = Messages.NewMessages.Encode(properties),
         };
-        NewMessage message = NewMessage.From(host.Id, content, context.Caller()) with { MayBePartial = true };
-        PublishResult result = (await context.Session().Messages.PublishAsync([message], IdempotencyKey.Of(context).Text))[0];
-        if (result.Problem is { } problem)
+
+        // A repetition is reported as stored. So a key must be remembered only if the message has reached all of its queues.
+        string? key = IdempotencyKey.Of(context).Text;
+        NewMessage message =
+            NewMessage.From(host.Id, content, context.Caller()) with { MayBePartial = key is null, MustRoute = key is not null };
+        PublishResult result = (await context.Session().Messages.PublishAsync([message], key))[0];
+        if (result.Problem is { } problem && problem.Reason != Reason.NoRoute && problem.Reason != Reason.NoSuchQueue)
         {
             throw new ProblemException(problem);
         }

@@ -28,6 +28,31 @@ public sealed class ManagementApiTests
         (queue.GetProperty("published").GetInt32(), queue.GetProperty("ready").GetInt32()).ShouldBe((1, 1));
     }
 
+    [Fact]
+    public async Task A_repeated_publish_that_has_missed_a_queue_is_not_reported_as_stored()
+    {
+        const string Publish = "/api/exchanges/%2F/amq.fanout/publish";
+        const string Message = """{"properties":{},"routing_key":"","payload":"m"}""";
+        await using Service service = await Service.StartAsync();
+        service.Login = "guest:guest";
+        foreach (string path in (string[])["/api/exchanges/%2F/amq.default/publish", Publish, Publish])
+        {
+            (await service.Send(HttpMethod.Post, path, Message, "key")).ShouldRespond(200, """{"routed":false}""");
+        }
+
+        await service.Put(Queue, """{"durable":true}""");
+        await service.Put("/api/queues/%2F/full", """{"arguments":{"x-max-length":1,"x-overflow":"reject-publish"}}""");
+        await service.Post("/api/bindings/%2F/e/amq.fanout/q/jobs", "{}");
+        await service.Post("/api/bindings/%2F/e/amq.fanout/q/full", "{}");
+        (await service.Post(Publish, Message)).ShouldRespond(200, """{"routed":true}""");
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            (await service.Send(HttpMethod.Post, Publish, Message, "key")).Status.ShouldBe(429);
+        }
+
+        (await service.Get("/v1/queues/jobs")).Json.GetProperty("ready").GetInt32().ShouldBe(1);
+    }
+
     [Theory]
     [InlineData("x-delayed-message", """{"x-delayed-type":"topic"}""", """{"x-delayed-type":"direct"}""")]
     [InlineData("x-delayed-message", """{"x-delayed-type":"topic"}""", "{}")]
