@@ -132,8 +132,8 @@ internal sealed class AmqpChannel : ClientChannel
             return ValueTask.CompletedTask;
         }
 
-        ReplyCode code = reason.IsAccessDenied ? ReplyCode.AccessRefused : ReplyCode.PreconditionFailed;
-        var error = new AmqpException(code, reason.Text) { IsRoutine = reason.IsRoutine };
+        ReplyCode code = reason.Denial is not null ? ReplyCode.AccessRefused : ReplyCode.PreconditionFailed;
+        var error = new AmqpException(code, reason.Text) { IsRoutine = reason.IsRoutine, Cause = reason.Denial };
         return CloseAsync(error, AmqpMethod.None);
     }
 

@@ -171,7 +171,7 @@ internal sealed class AmqpConsumer : IConsumer, IRecipient
 
     /// <summary>Closes the channel, because <c>basic.cancel</c> has no text, and many clients ignore it.</summary>
     public void OnRevoked(Problem problem) =>
-        Channel.Connection.Channels.RequestClose(Channel.Number, new(problem.What!) { IsAccessDenied = true });
+        Channel.Connection.Channels.RequestClose(Channel.Number, new(problem.What!) { Denial = problem });
 
     public void OnCancelled() => IsCancelled = true;
 

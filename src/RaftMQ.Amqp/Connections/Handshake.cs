@@ -184,7 +184,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
             string reason = refused.Problem.IsAccessDenied
                 ? $"access to vhost '{name}' refused for user '{login.Caller.Login.User}'"
                 : $"vhost {name} not found";
-            throw new AmqpException(ReplyCode.NotAllowed, reason) { Method = AmqpMethod.ConnectionOpen };
+            throw new AmqpException(ReplyCode.NotAllowed, reason) { Method = AmqpMethod.ConnectionOpen, Cause = refused.Problem };
         }
         catch (ProblemException refused)
         {

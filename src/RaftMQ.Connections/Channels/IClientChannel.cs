@@ -62,8 +62,8 @@ public enum FrameKind
 /// <param name="IsRoutine">Whether the close needs nobody's attention.</param>
 public sealed record ChannelCloseReason(string Text, bool IsRoutine = false)
 {
-    /// <summary>Whether a consumer of the channel has lost its permission.</summary>
-    public bool IsAccessDenied { get; init; }
+    /// <summary>The permission that a consumer of the channel has lost, if any.</summary>
+    public Problem? Denial { get; init; }
 
     /// <summary>
     /// The message that has caused a consumer timeout. A protocol may then end just its consumer, instead of the whole channel.

@@ -23,6 +23,8 @@ public sealed class LoginTests
         (await RefusalAsync(cluster.LogInAsync("shop", "wrong"))).ShouldContain("the user or the password is wrong");
         (await RefusalAsync(cluster.LogInAsync("nobody"))).ShouldContain("the user or the password is wrong");
         (await RefusalAsync(cluster.LogInAsync("shop", virtualHost: "other"))).ShouldContain("access to vhost 'other' refused");
+        await TestCluster.EventuallyAsync(() => cluster.BrokerOf(1).ClientErrors.Recent().SelectMany(tenant => tenant.Errors)
+            .Any(error => error is { Code: 530, IsAccessDenied: true }));
         await using IConnection connection = await cluster.LogInAsync("shop");
         cluster.Clients.All.ShouldHaveSingleItem().Caller.Login.User.ShouldBe("shop");
     }
@@ -92,6 +94,8 @@ public sealed class LoginTests
         await cluster.Clock.AdvanceUntilAsync(() => !lost.IsOpen, RightsWatch.Interval);
         lost.CloseReason!.ReplyText.ShouldStartWith("ACCESS_REFUSED - read access to queue 'lost'");
         (await kept.ConsumerCountAsync("lost"), await kept.ConsumerCountAsync("kept")).ShouldBe((0u, 1u));
+        cluster.BrokerOf(1).ClientErrors.Recent().SelectMany(tenant => tenant.Errors).ShouldHaveSingleItem()
+            .IsAccessDenied.ShouldBeTrue();
 
         async Task<IChannel> ConsumeAsync(string queue)
         {
