@@ -6,6 +6,8 @@ public static class MessageGroup
     /// <summary>The header with the name of the group: a text of 1 to 255 bytes.</summary>
     public const string Header = "x-group-id";
 
+    private const int MaxSearchedBytes = 1024;
+
     private static readonly Utf8Text HeaderInUtf8 = Utf8Text.Of(Header);
 
     /// <summary>The name of the group, for a message that has a group: its header, or else its original routing key.</summary>
@@ -14,9 +16,12 @@ public static class MessageGroup
     internal static Field? HeaderOf(in MessageContent content) =>
         MessageProperties.FindHeader(content.Properties, HeaderInUtf8.Bytes.Span);
 
-    /// <summary>Whether a message has the header. Most have not, and the vectorised search saves parsing their headers.</summary>
-    internal static bool IsNamedIn(in MessageContent content) =>
-        content.Properties.Span.IndexOf(HeaderInUtf8.Bytes.Span) >= 0 && HeaderOf(content) is not null;
+    /// <summary>
+    /// Whether a message with small properties has the header. Only the diagnosis asks, so this work is not counted, and must be
+    /// small. The vectorised search saves parsing the headers of most messages.
+    /// </summary>
+    internal static bool IsNamedIn(in MessageContent content) => content.Properties.Length <= MaxSearchedBytes
+        && content.Properties.Span.IndexOf(HeaderInUtf8.Bytes.Span) >= 0 && HeaderOf(content) is not null;
 
     internal static bool IsValid(in Field header) => header is { Type: 'S' or 'x', Value.Length: > 0 and <= byte.MaxValue };
 
