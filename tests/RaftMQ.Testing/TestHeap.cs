@@ -2,10 +2,10 @@ using RaftMQ.Node.Limits;
 
 namespace RaftMQ.Testing;
 
-/// <summary>A heap of 200 MiB whose contents the test chooses. A requested collection ends at once.</summary>
+/// <summary>A heap, by default of 200 MiB, whose contents the test chooses. A requested collection ends at once.</summary>
 public sealed class TestHeap : IHeap
 {
-    private const long OnePercent = 2 * 1024 * 1024;
+    public long OnePercent { get; init; } = 2 * 1024 * 1024;
 
     public int LivePercent { get; set; }
 
@@ -22,5 +22,16 @@ public sealed class TestHeap : IHeap
 
     public (long Id, long LiveBytes) LastFullCollection { get; private set; }
 
+    public (long CommittedBytes, long HeapBytes) LastCollection => (UsedBytes + SpareBytes, UsedBytes);
+
+    public int Trims { get; private set; }
+
     public void BeginCollection() => LastFullCollection = (LastFullCollection.Id + 1, LivePercent * OnePercent);
+
+    public void Trim()
+    {
+        Trims++;
+        (GarbagePercent, SparePercent) = (0, 0);
+        BeginCollection();
+    }
 }

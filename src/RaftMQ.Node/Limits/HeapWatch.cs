@@ -44,6 +44,13 @@ public sealed class HeapWatch : IDisposable
     private const int PauseFactorForSpare = 100;
     private const int MinPauseForSpareMs = 5_000;
 
+    // From this percentage of committed memory, free regions are returned at once, if they have at least the other percentage.
+    private const int TrimFrom = 85;
+    private const int WorthTrimming = 20;
+
+    /// <summary>A trim pauses the node. With more live objects, the pause could cause an election.</summary>
+    private const long MaxTrimmedHeapBytes = 384 * 1024 * 1024;
+
     private readonly IHeap _heap;
     private readonly ByteBudget _budget;
     private readonly Action<HeapPressureInput> _tellReplica;
@@ -99,12 +106,15 @@ public sealed class HeapWatch : IDisposable
 
     private void ScheduleCheck()
     {
-        long waitMs = Math.Clamp((_heap.LimitBytes - _heap.UsedBytes) / FilledBytesPerMs, 20, 1_000);
+        long takenBytes = Math.Max(_heap.UsedBytes, _heap.LastCollection.CommittedBytes);
+        long waitMs = Math.Clamp((_heap.LimitBytes - takenBytes) / FilledBytesPerMs, 20, 1_000);
         _timer.Change(TimeSpan.FromMilliseconds(waitMs), Timeout.InfiniteTimeSpan);
     }
 
     private void Check()
     {
+        TrimIfNearLimit();
+
         // A connection that waits for memory has a full socket buffer, which is about as large as its fixed cost.
         long ofConnections = 2 * _budget.BytesOf(MemoryUse.Fixed);
         _budget.FreeHeapBytes = StateBytes is null ? 0 : Percent(ForClientsAndQueues) - StateBytes() - ofConnections;
@@ -120,6 +130,21 @@ public sealed class HeapWatch : IDisposable
         {
             _collectedAtMs = nowMs;
             _heap.BeginCollection();
+        }
+    }
+
+    /// <summary>
+    /// Free regions count against the limit of the heap, and those for small objects are of no use for large ones. If several
+    /// threads allocate at the limit, the runtime may throw an <see cref="OutOfMemoryException"/> before it has returned them,
+    /// even with a tenth of the heap in use.
+    /// </summary>
+    private void TrimIfNearLimit()
+    {
+        (long committedBytes, long heapBytes) = _heap.LastCollection;
+        if (committedBytes >= Percent(TrimFrom) && committedBytes - heapBytes >= Percent(WorthTrimming)
+            && heapBytes <= MaxTrimmedHeapBytes)
+        {
+            _heap.Trim();
         }
     }
 
@@ -200,53 +225,4 @@ public sealed class HeapWatch : IDisposable
     }
 
     private long Percent(int percent) => _heap.LimitBytes / 100 * percent;
-}
-
-/// <summary>The measurements of a managed heap. Tests replace them.</summary>
-public interface IHeap
-{
-    long LimitBytes { get; }
-
-    /// <summary>The bytes in use now, including garbage.</summary>
-    long UsedBytes { get; }
-
-    /// <summary>
-    /// The memory that the heap has from the system, beyond its size after the last full collection. This is free space, garbage
-    /// and new objects.
-    /// </summary>
-    long SpareBytes { get; }
-
-    /// <summary>The id changes with each full collection, and is 0 before the first.</summary>
-    (long Id, long LiveBytes) LastFullCollection { get; }
-
-    /// <summary>Requests a full collection, and does not wait for it.</summary>
-    void BeginCollection();
-}
-
-/// <summary>The heap of this process. Only a node that owns the process may watch it.</summary>
-public sealed class ProcessHeap : IHeap
-{
-    public long LimitBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-
-    public long UsedBytes => GC.GetTotalMemory(forceFullCollection: false);
-
-    public long SpareBytes => GC.GetGCMemoryInfo().TotalCommittedBytes - LastFull().HeapSizeBytes;
-
-    public (long Id, long LiveBytes) LastFullCollection
-    {
-        get
-        {
-            GCMemoryInfo last = LastFull();
-            return (last.Index, last.PromotedBytes);
-        }
-    }
-
-    /// <summary>A blocking collection of a large heap could pause the node for longer than an election timeout.</summary>
-    public void BeginCollection() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
-
-    private static GCMemoryInfo LastFull()
-    {
-        GCMemoryInfo blocking = GC.GetGCMemoryInfo(GCKind.FullBlocking), background = GC.GetGCMemoryInfo(GCKind.Background);
-        return blocking.Index > background.Index ? blocking : background;
-    }
 }

@@ -16,6 +16,8 @@ internal sealed class Pod : Stage, IDisposable
     /// <summary>The end of the node's log explains a failure. Most other lines only say that the flood was refused.</summary>
     private const int LastLines = 30;
 
+    private static readonly TimeSpan LastWords = TimeSpan.FromSeconds(3);
+
     private readonly Machine _machine = Machine.OnLoopback(1)[0] with
     {
         Amqp = FreePorts.TakeAddress(),
@@ -137,6 +139,14 @@ internal sealed class Pod : Stage, IDisposable
         DisposeClients();
         _neighbour?.Dispose();
         _admin.Dispose();
+
+        // A failing node ends its requests before it logs the cause.
+        if (_cluster.Running.Any())
+        {
+            Signals.Term(_cluster.Process(1).Process);
+            _cluster.Process(1).Process.WaitForExit(LastWords);
+        }
+
         IEnumerable<string> lines = _cluster.Outputs().Split('\n').Where(line => !line.Contains("(user tenant"));
         TestContext.Current.TestOutputHelper?.WriteLine(string.Join('\n', lines.TakeLast(LastLines)));
         _cluster.Dispose();

@@ -31,6 +31,24 @@ public sealed class HeapWatchTests : IDisposable
         _heap.LastFullCollection.Id.ShouldBe(0);
     }
 
+    [Theory]
+    [InlineData(8, 10, 75, 1)]
+    [InlineData(8, 45, 50, 1)]
+    [InlineData(8, 10, 74, 0)]
+    [InlineData(2, 66, 19, 0)]
+    [InlineData(80, 10, 80, 0)]
+    public void A_small_heap_returns_its_free_regions_before_they_reach_the_limit(
+        int mibPerPercent, int livePercent, int sparePercent, int trims)
+    {
+        var heap = new TestHeap { OnePercent = (long)mibPerPercent << 20, LivePercent = livePercent };
+        using var watch = new HeapWatch(heap, new ByteBudget(long.MaxValue / 4, _clock), _told.Add, _log);
+        heap.SparePercent = sparePercent;
+
+        Pass(10_000);
+
+        heap.Trims.ShouldBe(trims);
+    }
+
     [Fact]
     public void After_a_burst_a_quiet_node_collects_now_and_then_until_the_heap_has_returned_its_spare_memory()
     {
@@ -49,7 +67,7 @@ public sealed class HeapWatchTests : IDisposable
     [Fact]
     public void Spare_memory_that_is_less_than_the_live_bytes_is_not_worth_a_collection()
     {
-        (_heap.LivePercent, _heap.SparePercent) = (50, 45);
+        (_heap.LivePercent, _heap.SparePercent) = (44, 40);
         _heap.BeginCollection();
 
         Pass(60_000);
