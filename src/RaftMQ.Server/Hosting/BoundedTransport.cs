@@ -9,6 +9,8 @@ namespace RaftMQ.Server.Hosting;
 internal sealed class BoundedTransport(IConnectionListenerFactory transport, SemaphoreSlim freeSockets)
     : IConnectionListenerFactory
 {
+    private readonly List<Listener> _listeners = [];
+
     /// <param name="maxOpen">The maximum number of open connections, for all addresses together.</param>
     public BoundedTransport(IConnectionListenerFactory transport, int maxOpen)
         : this(transport, new SemaphoreSlim(maxOpen))
@@ -16,8 +18,15 @@ internal sealed class BoundedTransport(IConnectionListenerFactory transport, Sem
     }
 
     /// <inheritdoc/>
-    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
-        new Listener(await transport.BindAsync(endpoint, cancellationToken), freeSockets);
+    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        var listener = new Listener(await transport.BindAsync(endpoint, cancellationToken), freeSockets);
+        _listeners.Add(listener);
+        return listener;
+    }
+
+    /// <summary>Closes the ports, but no connection. Kestrel can only close both at once.</summary>
+    public Task UnbindAsync() => Task.WhenAll(_listeners.Select(listener => listener.UnbindAsync().AsTask()));
 
     private sealed class Listener(IConnectionListener listener, SemaphoreSlim free) : IConnectionListener
     {

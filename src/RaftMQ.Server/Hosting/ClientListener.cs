@@ -67,6 +67,10 @@ internal sealed class ClientListener : IAsyncDisposable
             app, ProtocolRefusals.Explain(app.Services.GetRequiredService<DiagnosticListener>(), connections.Options));
     }
 
+    /// <summary>Refuses new connections. The open ones are still served.</summary>
+    public Task StopAcceptingAsync() =>
+        ((BoundedTransport)_app.Services.GetRequiredService<IConnectionListenerFactory>()).UnbindAsync();
+
     /// <summary>
     /// Accepts no more requests, drains the current requests, and closes the remaining connections after
     /// <paramref name="timeout"/>.

@@ -10,13 +10,14 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private static readonly TimeSpan ListenerStopTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The duration of the first phase of draining. The node still accepts connections, but each response closes its connection.
-    /// Active clients send a request in this time and then leave.
+    /// The duration of the first phase of draining. The node refuses new connections, and each response closes its connection.
+    /// Active clients send a request in this time and then leave. A connection that was accepted later could be closed while its
+    /// first request is on the way.
     /// </summary>
     private static readonly TimeSpan DrainDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// How long the node waits for the remaining clients after it has stopped accepting connections. Their requests take
+    /// How long the node waits for the remaining clients after it has closed the idle connections. Their requests take
     /// milliseconds if there is a leader.
     /// </summary>
     private static readonly TimeSpan LastRequests = TimeSpan.FromMilliseconds(400);
@@ -165,8 +166,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// The first half of an orderly stop. Connected clients are sent away. If the node hands over, each HTTP response then
-    /// closes its connection, and later no new connection is accepted. So a client that moves to another node loses no request.
+    /// The first half of an orderly stop. Connected clients are sent away. If the node hands over, it then accepts no HTTP
+    /// connection, and each response closes its connection. So a client that moves to another node loses no request.
     /// </summary>
     /// <returns>The second half, which ends with the node and its last client.</returns>
     public async Task<Task> BeginStopAsync(bool handOver)
@@ -256,14 +257,16 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private async Task<Task> DrainClientsAsync()
     {
         _connections.BeginDraining();
-        await Task.Delay(DrainDelay, Broker.Clock);
         if (SharesPort)
         {
             // Keep the listener open. The other nodes use it too, and this node needs their connections to transfer leadership.
+            await Task.Delay(DrainDelay, Broker.Clock);
             return Task.CompletedTask;
         }
 
-        Task left = _listener!.StopAsync(DrainTimeout);
+        await _listener!.StopAcceptingAsync();
+        await Task.Delay(DrainDelay, Broker.Clock);
+        Task left = _listener.StopAsync(DrainTimeout);
         await left.AtMost(LastRequests, Broker.Clock);
         return left;
     }
