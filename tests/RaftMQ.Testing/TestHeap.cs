@@ -22,7 +22,13 @@ public sealed class TestHeap : IHeap
 
     public (long Id, long LiveBytes) LastFullCollection { get; private set; }
 
-    public (long CommittedBytes, long HeapBytes) LastCollection => (UsedBytes + SpareBytes, UsedBytes);
+    public (long CommittedBytes, long HeapBytes) LastCollection =>
+        Failure is null ? (UsedBytes + SpareBytes, UsedBytes) : throw Failure;
+
+    /// <summary>What a measurement throws, because the real one allocates.</summary>
+    public Exception? Failure { get; set; }
+
+    public Action? AfterTrim { get; set; }
 
     public int Trims { get; private set; }
 
@@ -33,5 +39,6 @@ public sealed class TestHeap : IHeap
         Trims++;
         (GarbagePercent, SparePercent) = (0, 0);
         BeginCollection();
+        AfterTrim?.Invoke();
     }
 }

@@ -48,8 +48,11 @@ public sealed class HeapWatch : IDisposable
     private const int TrimFrom = 85;
     private const int WorthTrimming = 20;
 
-    /// <summary>A trim pauses the node. With more live objects, the pause could cause an election.</summary>
+    /// <summary>A trim pauses the node, and the pause grows with the live objects.</summary>
     private const long MaxTrimmedHeapBytes = 384 * 1024 * 1024;
+
+    /// <summary>After a trim, the node runs for this many times its duration without another one.</summary>
+    private const int PauseFactorForTrim = 10;
 
     private readonly IHeap _heap;
     private readonly ByteBudget _budget;
@@ -58,6 +61,8 @@ public sealed class HeapWatch : IDisposable
     private readonly ITimer _timer;
     private long _lastCollection;
     private long _collectedAtMs = long.MinValue / 2;
+    private long _committedBytes;
+    private long _nextTrimAtMs = long.MinValue;
     private long _pressureSinceMs;
     private long _closeFromBytes;
     private int _connectionsToClose = 1;
@@ -104,9 +109,10 @@ public sealed class HeapWatch : IDisposable
         ScheduleCheck();
     }
 
+    /// <summary>Must not allocate, because it also runs after an <see cref="OutOfMemoryException"/>.</summary>
     private void ScheduleCheck()
     {
-        long takenBytes = Math.Max(_heap.UsedBytes, _heap.LastCollection.CommittedBytes);
+        long takenBytes = Math.Max(_heap.UsedBytes, _committedBytes);
         long waitMs = Math.Clamp((_heap.LimitBytes - takenBytes) / FilledBytesPerMs, 20, 1_000);
         _timer.Change(TimeSpan.FromMilliseconds(waitMs), Timeout.InfiniteTimeSpan);
     }
@@ -140,11 +146,14 @@ public sealed class HeapWatch : IDisposable
     /// </summary>
     private void TrimIfNearLimit()
     {
-        (long committedBytes, long heapBytes) = _heap.LastCollection;
-        if (committedBytes >= Percent(TrimFrom) && committedBytes - heapBytes >= Percent(WorthTrimming)
-            && heapBytes <= MaxTrimmedHeapBytes)
+        (_committedBytes, long heapBytes) = _heap.LastCollection;
+        bool isWorthIt = _committedBytes >= Percent(TrimFrom) && _committedBytes - heapBytes >= Percent(WorthTrimming);
+        long beganMs = _budget.Clock.NowMs();
+        if (isWorthIt && heapBytes <= MaxTrimmedHeapBytes && beganMs >= _nextTrimAtMs)
         {
             _heap.Trim();
+            long endedMs = _budget.Clock.NowMs();
+            _nextTrimAtMs = endedMs + ((endedMs - beganMs) * PauseFactorForTrim);
         }
     }
 

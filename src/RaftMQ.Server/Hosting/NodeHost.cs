@@ -10,9 +10,9 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private static readonly TimeSpan ListenerStopTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The duration of the first phase of draining. The node refuses new connections, and each response closes its connection.
-    /// Active clients send a request in this time and then leave. A connection that was accepted later could be closed while its
-    /// first request is on the way.
+    /// The duration of the first phase of draining. Each response closes its connection, so active clients leave in this time.
+    /// Unless its peers share the port, the node refuses new connections: the end of this phase could close such a connection
+    /// while its first request is on the way.
     /// </summary>
     private static readonly TimeSpan DrainDelay = TimeSpan.FromMilliseconds(100);
 
@@ -166,8 +166,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// The first half of an orderly stop. Connected clients are sent away. If the node hands over, it then accepts no HTTP
-    /// connection, and each response closes its connection. So a client that moves to another node loses no request.
+    /// The first half of an orderly stop. Connected clients are sent away. If the node hands over, it then drains its HTTP
+    /// connections (<see cref="DrainDelay"/>). So a client that moves to another node loses no request.
     /// </summary>
     /// <returns>The second half, which ends with the node and its last client.</returns>
     public async Task<Task> BeginStopAsync(bool handOver)

@@ -50,6 +50,33 @@ public sealed class HeapWatchTests : IDisposable
     }
 
     [Fact]
+    public void Trims_take_at_most_a_tenth_of_the_time()
+    {
+        _heap.SparePercent = 90;
+        _heap.AfterTrim = () =>
+        {
+            _clock.Advance(TimeSpan.FromMilliseconds(100));
+            _heap.SparePercent = 90;
+        };
+
+        Pass(10_000);
+
+        _heap.Trims.ShouldBeInRange(8, 11);
+    }
+
+    [Fact]
+    public void The_watch_goes_on_after_it_has_run_out_of_memory()
+    {
+        (_heap.SparePercent, _heap.Failure) = (90, new InsufficientMemoryException());
+        Pass(5_000);
+        _heap.Failure = null;
+
+        Pass(2_000);
+
+        _heap.Trims.ShouldBe(1);
+    }
+
+    [Fact]
     public void After_a_burst_a_quiet_node_collects_now_and_then_until_the_heap_has_returned_its_spare_memory()
     {
         (_heap.LivePercent, _heap.SparePercent) = (10, 50);
