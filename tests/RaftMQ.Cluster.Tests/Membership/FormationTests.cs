@@ -117,8 +117,9 @@ public sealed class FormationTests
     [SlowFact(Tier.Full)]
     public async Task A_node_with_a_folder_of_another_cluster_cannot_join()
     {
-        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
+        // A node of the cluster writes into the folder of the other one, so it must end before that folder is deleted.
         using var other = new ServeCluster(1);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         await cluster.StartAllAsync();
         await other.StartAllAsync();
         await other.StopAsync(1);
