@@ -1,4 +1,5 @@
 using System.Buffers;
+using RaftMQ.Memory;
 
 namespace RaftMQ.Node;
 
@@ -17,7 +18,7 @@ public static class ByteBuffers
 
     /// <summary>Returns an array of at least <paramref name="bytes"/> bytes. Its content is undefined.</summary>
     public static byte[] Rent(int bytes) =>
-        bytes <= LargestPooledBytes ? ArrayPool<byte>.Shared.Rent(bytes) : GC.AllocateUninitializedArray<byte>(bytes);
+        bytes <= LargestPooledBytes ? ArrayPool<byte>.Shared.Rent(bytes) : LargeArray.Allocate(bytes);
 
     public static void Return(byte[] buffer)
     {

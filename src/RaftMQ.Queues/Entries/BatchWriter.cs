@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>Packs requests of one node into log entries.</summary>
@@ -153,7 +155,7 @@ public sealed class BatchWriter
         // The log keeps an entry for seconds, so the garbage collector would move it twice. A larger entry is not pinned,
         // because the heap of pinned objects is never compacted, not even if memory is short.
         int length = _writer.Count + _largeBytes;
-        byte[] payload = GC.AllocateUninitializedArray<byte>(length, pinned: length <= DefaultMaxBytes);
+        byte[] payload = LargeArray.Allocate(length, isPinned: length <= DefaultMaxBytes);
         ReadOnlySpan<byte> small = _writer.Written.Span;
         Span<byte> free = payload;
         int from = 0;

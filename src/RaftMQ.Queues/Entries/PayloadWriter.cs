@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
@@ -47,7 +49,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
         }
         else
         {
-            written = GC.AllocateUninitializedArray<byte>(Count);
+            written = LargeArray.Allocate(Count);
             Written.CopyTo(written);
         }
 
@@ -179,7 +181,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     private void Grow(int bytes)
     {
-        byte[] larger = GC.AllocateUninitializedArray<byte>(bytes);
+        byte[] larger = LargeArray.Allocate(bytes);
         Written.CopyTo(larger);
         _bytes = larger;
     }

@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
@@ -156,7 +158,7 @@ internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyM
     /// <param name="checksums">They begin with the checksum of the range's first block.</param>
     private bool TryRead(IFile file, in BlockRange range, ReadOnlySpan<byte> checksums)
     {
-        byte[] data = GC.AllocateUninitializedArray<byte>(range.Length);
+        byte[] data = LargeArray.Allocate(range.Length);
         if (file.Read(range.DataOffset, data) < data.Length
             || !BlockChecksums.Match(range.Record.HeaderCrc + (uint)(range.Start / BlockBytes), data, checksums))
         {

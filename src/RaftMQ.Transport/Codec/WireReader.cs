@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
@@ -49,7 +51,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
             throw new PeerProtocolException($"a length of {count} with {_rest.Length} bytes left");
         }
 
-        byte[] copy = count == 0 ? [] : GC.AllocateUninitializedArray<byte>((int)count);
+        byte[] copy = count == 0 ? [] : LargeArray.Allocate((int)count);
         Take(copy.Length).CopyTo(copy);
         return copy;
     }
