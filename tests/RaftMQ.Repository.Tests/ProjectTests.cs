@@ -79,14 +79,15 @@ public sealed partial class ProjectTests
     [MemberData(nameof(All))]
     public void A_project_refers_to_what_its_code_uses_and_to_nothing_more(string project)
     {
-        // "Playground.Browser" is inside the namespace "Playground", and needs no using for it. "Sockets" is no project, but
-        // a file that its users compile. So is the raw client of AMQP 1.0, which the differential test takes from "Testing".
+        // "Playground.Browser" is inside the namespace "Playground", and needs no using for it. "Sockets" and "Memory" are no
+        // projects, but files that their users compile. So is the raw client of AMQP 1.0, which the differential test takes
+        // from "Testing".
         IEnumerable<string> used = Repository.Sources(FolderOf(project))
             .SelectMany(path => Namespace().Matches(Repository.Read(path)))
             .Select(match => match.Groups[1].Value)
             .Append(project.Split('.')[0])
             .Distinct()
-            .Except(project == "Conformance" ? [project, "Testing"] : [project, "Sockets"]);
+            .Except(project == "Conformance" ? [project, "Testing"] : [project, "Sockets", "Memory"]);
 
         References(project).Except(StartTheProgram.Contains(project) ? ["Cli"] : []).ShouldBe(used, ignoreOrder: true);
     }
