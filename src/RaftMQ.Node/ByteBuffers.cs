@@ -17,8 +17,7 @@ public static class ByteBuffers
         GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >= AmpleMemoryBytes ? Array.MaxLength : SmallBytes;
 
     /// <summary>Returns an array of at least <paramref name="bytes"/> bytes. Its content is undefined.</summary>
-    public static byte[] Rent(int bytes) =>
-        bytes <= LargestPooledBytes ? ArrayPool<byte>.Shared.Rent(bytes) : LargeArray.Allocate(bytes);
+    public static byte[] Rent(int bytes) => bytes <= LargestPooledBytes ? LargeArray.Rent(bytes) : LargeArray.Allocate(bytes);
 
     public static void Return(byte[] buffer)
     {

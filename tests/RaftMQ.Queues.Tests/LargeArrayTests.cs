@@ -5,22 +5,37 @@ namespace RaftMQ.Queues.Tests;
 [Collection("memory")]
 public sealed class LargeArrayTests
 {
+    private readonly List<int> _collectionsAtAttempts = [];
+
     [Fact]
     public void A_failed_allocation_is_repeated_after_a_full_collection()
     {
-        List<int> collections = [];
-
-        byte[] array = LargeArray.Allocate(7, isPinned: false, (length, _) =>
-        {
-            collections.Add(GC.CollectionCount(GC.MaxGeneration));
-            return collections.Count < 3 ? throw new InsufficientMemoryException() : new byte[length];
-        });
+        byte[] array = LargeArray.WithRetries(7, length => Allocate(length, failures: 2));
 
         array.Length.ShouldBe(7);
-        collections.Distinct().Count().ShouldBe(3);
+        _collectionsAtAttempts.Distinct().Count().ShouldBe(3);
     }
 
     [Fact]
-    public void A_heap_that_is_really_full_fails_the_allocation() => Should.Throw<OutOfMemoryException>(
-        () => LargeArray.Allocate(7, isPinned: false, (_, _) => throw new InsufficientMemoryException()));
+    public void An_allocation_fails_after_three_attempts()
+    {
+        Should.Throw<OutOfMemoryException>(() => LargeArray.WithRetries(7, length => Allocate(length, failures: 3)));
+
+        _collectionsAtAttempts.Count.ShouldBe(3);
+    }
+
+    [Fact]
+    public void A_heap_that_is_really_full_is_not_collected_again()
+    {
+        Should.Throw<OutOfMemoryException>(
+            () => LargeArray.WithRetries(7, length => Allocate(length, failures: 1), maxUsedBytes: 1_000));
+
+        _collectionsAtAttempts.Count.ShouldBe(1);
+    }
+
+    private byte[] Allocate(int length, int failures)
+    {
+        _collectionsAtAttempts.Add(GC.CollectionCount(GC.MaxGeneration));
+        return _collectionsAtAttempts.Count <= failures ? throw new InsufficientMemoryException() : new byte[length];
+    }
 }

@@ -18,27 +18,12 @@ public sealed class TestHeap : IHeap
 
     public long UsedBytes => (LivePercent + GarbagePercent) * OnePercent;
 
-    public long SpareBytes => SparePercent * OnePercent;
+    public long SpareBytes => Failure is null ? SparePercent * OnePercent : throw Failure;
 
     public (long Id, long LiveBytes) LastFullCollection { get; private set; }
-
-    public (long CommittedBytes, long HeapBytes) LastCollection =>
-        Failure is null ? (UsedBytes + SpareBytes, UsedBytes) : throw Failure;
 
     /// <summary>What a measurement throws, because the real one allocates.</summary>
     public Exception? Failure { get; set; }
 
-    public Action? AfterTrim { get; set; }
-
-    public int Trims { get; private set; }
-
     public void BeginCollection() => LastFullCollection = (LastFullCollection.Id + 1, LivePercent * OnePercent);
-
-    public void Trim()
-    {
-        Trims++;
-        (GarbagePercent, SparePercent) = (0, 0);
-        BeginCollection();
-        AfterTrim?.Invoke();
-    }
 }

@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Http.Messages;
 
 /// <summary>Publishes a raw payload, one message in JSON, or a list. The handlers read the body by its media type.</summary>
@@ -72,7 +74,7 @@ internal static class PublishEndpoints
             MediaType.RequireNotEncoded(context.Request, "name the encoding of a message with the parameter contentEncoding");
             using RequestBody body =
                 await RequestReader.ReadAsync(context.Request, session.Limits.MaxMessageBytes);
-            return [messages.FromRaw(body.Bytes.ToArray())];
+            return [messages.FromRaw(LargeArray.CopyOf(body.Bytes))];
         }
 
         T request = await JsonBody.ReadAsync<T>(context);

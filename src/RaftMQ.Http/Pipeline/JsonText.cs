@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
@@ -61,7 +63,7 @@ internal static class JsonText
             return null;
         }
 
-        byte[] bytes = new byte[length];
+        byte[] bytes = LargeArray.Allocate(length);
         Base64.DecodeFromUtf8(text, bytes, out _, out _);
         return bytes;
     }

@@ -44,16 +44,6 @@ public sealed class HeapWatch : IDisposable
     private const int PauseFactorForSpare = 100;
     private const int MinPauseForSpareMs = 5_000;
 
-    // From this percentage of committed memory, free regions are returned at once, if they have at least the other percentage.
-    private const int TrimFrom = 85;
-    private const int WorthTrimming = 20;
-
-    /// <summary>A trim pauses the node, and the pause grows with the live objects.</summary>
-    private const long MaxTrimmedHeapBytes = 384 * 1024 * 1024;
-
-    /// <summary>After a trim, the node runs for this many times its duration without another one.</summary>
-    private const int PauseFactorForTrim = 10;
-
     private readonly IHeap _heap;
     private readonly ByteBudget _budget;
     private readonly Action<HeapPressureInput> _tellReplica;
@@ -61,8 +51,6 @@ public sealed class HeapWatch : IDisposable
     private readonly ITimer _timer;
     private long _lastCollection;
     private long _collectedAtMs = long.MinValue / 2;
-    private long _committedBytes;
-    private long _nextTrimAtMs = long.MinValue;
     private long _pressureSinceMs;
     private long _closeFromBytes;
     private int _connectionsToClose = 1;
@@ -112,15 +100,12 @@ public sealed class HeapWatch : IDisposable
     /// <summary>Must not allocate, because it also runs after an <see cref="OutOfMemoryException"/>.</summary>
     private void ScheduleCheck()
     {
-        long takenBytes = Math.Max(_heap.UsedBytes, _committedBytes);
-        long waitMs = Math.Clamp((_heap.LimitBytes - takenBytes) / FilledBytesPerMs, 20, 1_000);
+        long waitMs = Math.Clamp((_heap.LimitBytes - _heap.UsedBytes) / FilledBytesPerMs, 20, 1_000);
         _timer.Change(TimeSpan.FromMilliseconds(waitMs), Timeout.InfiniteTimeSpan);
     }
 
     private void Check()
     {
-        TrimIfNearLimit();
-
         // A connection that waits for memory has a full socket buffer, which is about as large as its fixed cost.
         long ofConnections = 2 * _budget.BytesOf(MemoryUse.Fixed);
         _budget.FreeHeapBytes = StateBytes is null ? 0 : Percent(ForClientsAndQueues) - StateBytes() - ofConnections;
@@ -136,24 +121,6 @@ public sealed class HeapWatch : IDisposable
         {
             _collectedAtMs = nowMs;
             _heap.BeginCollection();
-        }
-    }
-
-    /// <summary>
-    /// Free regions count against the limit of the heap, and those for small objects are of no use for large ones. If several
-    /// threads allocate at the limit, the runtime may throw an <see cref="OutOfMemoryException"/> before it has returned them,
-    /// even with a tenth of the heap in use.
-    /// </summary>
-    private void TrimIfNearLimit()
-    {
-        (_committedBytes, long heapBytes) = _heap.LastCollection;
-        bool isWorthIt = _committedBytes >= Percent(TrimFrom) && _committedBytes - heapBytes >= Percent(WorthTrimming);
-        long beganMs = _budget.Clock.NowMs();
-        if (isWorthIt && heapBytes <= MaxTrimmedHeapBytes && beganMs >= _nextTrimAtMs)
-        {
-            _heap.Trim();
-            long endedMs = _budget.Clock.NowMs();
-            _nextTrimAtMs = endedMs + ((endedMs - beganMs) * PauseFactorForTrim);
         }
     }
 

@@ -17,14 +17,8 @@ public interface IHeap
     /// <summary>The id changes with each full collection, and is 0 before the first.</summary>
     (long Id, long LiveBytes) LastFullCollection { get; }
 
-    /// <summary>After the last collection of any kind: the memory from the system, and its part that is no free region.</summary>
-    (long CommittedBytes, long HeapBytes) LastCollection { get; }
-
     /// <summary>Requests a full collection, and does not wait for it.</summary>
     void BeginCollection();
-
-    /// <summary>Compacts the heap, and returns all free regions to the system. All threads wait meanwhile.</summary>
-    void Trim();
 }
 
 /// <summary>The heap of this process. Only a node that owns the process may watch it.</summary>
@@ -45,19 +39,8 @@ public sealed class ProcessHeap : IHeap
         }
     }
 
-    public (long CommittedBytes, long HeapBytes) LastCollection
-    {
-        get
-        {
-            GCMemoryInfo last = GC.GetGCMemoryInfo();
-            return (last.TotalCommittedBytes, last.HeapSizeBytes);
-        }
-    }
-
     /// <summary>A blocking collection of a large heap could pause the node for longer than an election timeout.</summary>
     public void BeginCollection() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
-
-    public void Trim() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
 
     private static GCMemoryInfo LastFull()
     {

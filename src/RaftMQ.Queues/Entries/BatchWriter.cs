@@ -155,7 +155,7 @@ public sealed class BatchWriter
         // The log keeps an entry for seconds, so the garbage collector would move it twice. A larger entry is not pinned,
         // because the heap of pinned objects is never compacted, not even if memory is short.
         int length = _writer.Count + _largeBytes;
-        byte[] payload = LargeArray.Allocate(length, isPinned: length <= DefaultMaxBytes);
+        byte[] payload = length <= DefaultMaxBytes ? LargeArray.AllocatePinned(length) : LargeArray.Allocate(length);
         ReadOnlySpan<byte> small = _writer.Written.Span;
         Span<byte> free = payload;
         int from = 0;

@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
@@ -48,7 +50,7 @@ public readonly record struct MessageContent(
 
     /// <summary>A copy that shares no memory with this content.</summary>
     public MessageContent Copy() =>
-        new(Exchange.ToArray(), RoutingKey.ToArray(), Body.ToArray()) { Properties = Properties.ToArray() };
+        new(Exchange.ToArray(), RoutingKey.ToArray(), LargeArray.CopyOf(Body.Span)) { Properties = Properties.ToArray() };
 
     /// <summary>Reads the content of a message from its slice of the log.</summary>
     /// <param name="piece"><see cref="Message.Length"/> bytes, starting at <see cref="Message.Offset"/>.</param>

@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Replica.Apply;
 
 /// <summary>
@@ -128,7 +130,7 @@ internal sealed class ContentLoader(ReplicaContext context)
     private static MessageContent ContentOf(ReadOnlyMemory<byte> payload, Message message)
     {
         ReadOnlyMemory<byte> piece = payload.Slice((int)message.Offset, (int)message.Length);
-        return MessageContent.Of(piece.Length < payload.Length / 2 ? piece.ToArray() : piece);
+        return MessageContent.Of(piece.Length < payload.Length / 2 ? LargeArray.CopyOf(piece.Span) : piece);
     }
 
     private static Message MessageOf((PartialRead Partial, int Place) asked) =>

@@ -169,7 +169,7 @@ internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyM
         {
             // Copy a part that is much smaller than its range. Otherwise a slow client would keep the whole range in memory.
             Memory<byte> part = data.AsMemory(wanted[i].Offset - range.Record.PartOffset - range.Start, wanted[i].Length);
-            into.Add(part.Length >= data.Length - (data.Length / 16) ? part : part.ToArray());
+            into.Add(part.Length >= data.Length - (data.Length / 16) ? part : LargeArray.CopyOf(part.Span));
         }
 
         return true;

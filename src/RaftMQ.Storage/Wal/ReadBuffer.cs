@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>A buffer that can be reused for several files.</summary>
@@ -6,5 +8,5 @@ internal sealed class ReadBuffer
     private byte[] _bytes = [];
 
     /// <summary>Returns a buffer of at least <paramref name="bytes"/> bytes. Earlier contents may be lost.</summary>
-    public byte[] AtLeast(int bytes) => _bytes.Length >= bytes ? _bytes : _bytes = new byte[bytes];
+    public byte[] AtLeast(int bytes) => _bytes.Length >= bytes ? _bytes : _bytes = LargeArray.Allocate(bytes);
 }

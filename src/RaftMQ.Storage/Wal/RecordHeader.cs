@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>The type of a record in the log. The values are part of the file format.</summary>
@@ -89,7 +91,7 @@ internal readonly record struct RecordHeader
 
     /// <summary>Returns the entry of this record, with a copy of the payload.</summary>
     public LogEntry AsEntry(ReadOnlySpan<byte> payload) =>
-        new(new LogIndex(Index), new Term(Term), (EntryKind)Kind, new LogTime((long)Extra), payload.ToArray());
+        new(new LogIndex(Index), new Term(Term), (EntryKind)Kind, new LogTime((long)Extra), LargeArray.CopyOf(payload));
 
     public static RecordHeader Of(HardState state) => new()
     {

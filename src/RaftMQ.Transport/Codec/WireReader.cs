@@ -51,9 +51,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
             throw new PeerProtocolException($"a length of {count} with {_rest.Length} bytes left");
         }
 
-        byte[] copy = count == 0 ? [] : LargeArray.Allocate((int)count);
-        Take(copy.Length).CopyTo(copy);
-        return copy;
+        return LargeArray.CopyOf(Take((int)count));
     }
 
     public byte[] Rest() => Bytes((uint)_rest.Length);

@@ -31,49 +31,17 @@ public sealed class HeapWatchTests : IDisposable
         _heap.LastFullCollection.Id.ShouldBe(0);
     }
 
-    [Theory]
-    [InlineData(8, 10, 75, 1)]
-    [InlineData(8, 45, 50, 1)]
-    [InlineData(8, 10, 74, 0)]
-    [InlineData(2, 66, 19, 0)]
-    [InlineData(80, 10, 80, 0)]
-    public void A_small_heap_returns_its_free_regions_before_they_reach_the_limit(
-        int mibPerPercent, int livePercent, int sparePercent, int trims)
-    {
-        var heap = new TestHeap { OnePercent = (long)mibPerPercent << 20, LivePercent = livePercent };
-        using var watch = new HeapWatch(heap, new ByteBudget(long.MaxValue / 4, _clock), _told.Add, _log);
-        heap.SparePercent = sparePercent;
-
-        Pass(10_000);
-
-        heap.Trims.ShouldBe(trims);
-    }
-
-    [Fact]
-    public void Trims_take_at_most_a_tenth_of_the_time()
-    {
-        _heap.SparePercent = 90;
-        _heap.AfterTrim = () =>
-        {
-            _clock.Advance(TimeSpan.FromMilliseconds(100));
-            _heap.SparePercent = 90;
-        };
-
-        Pass(10_000);
-
-        _heap.Trims.ShouldBeInRange(8, 11);
-    }
-
     [Fact]
     public void The_watch_goes_on_after_it_has_run_out_of_memory()
     {
         (_heap.SparePercent, _heap.Failure) = (90, new InsufficientMemoryException());
         Pass(5_000);
+        _heap.LastFullCollection.Id.ShouldBe(0);
         _heap.Failure = null;
 
         Pass(2_000);
 
-        _heap.Trims.ShouldBe(1);
+        _heap.LastFullCollection.Id.ShouldBe(1);
     }
 
     [Fact]
