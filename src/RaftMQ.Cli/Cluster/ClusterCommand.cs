@@ -24,27 +24,12 @@ internal static class ClusterCommand
         return command.RunsOnCluster(async call =>
         {
             FoundNode found = await call.Api.FindLeaderAsync(call.Cancellation);
-            IReadOnlyList<NodeLoss> reserve = await ReserveAsync(call, found);
+            IReadOnlyList<NodeLoss> reserve = await call.Api.GetReserveAsync(found.Url, call.Cancellation);
             JsonNode json = JsonSerializer.SerializeToNode(found.Report, ClusterReportJson.Default.ClusterReport)!;
             json["reserve"] = JsonSerializer.SerializeToNode(reserve, OverviewJson.Default.IReadOnlyListNodeLoss);
             string text = ClusterText.Table(found.Report, found.Unreached) + Environment.NewLine + ClusterText.Reserve(reserve);
             await CommandConsole.Out.WriteLineAsync(call.IsJson ? json.ToJsonString() : text.TrimEnd());
         });
-    }
-
-    /// <summary>The node's answer can be a second old. It must not allow a stop because it has missed a new fault.</summary>
-    private static async Task<IReadOnlyList<NodeLoss>> ReserveAsync(ApiCall call, FoundNode found)
-    {
-        IReadOnlyList<NodeLoss> reserve = await call.Api.GetReserveAsync(found.Url, call.Cancellation);
-        bool hasFaultyVoter = found.Report.Members.Any(member =>
-            member.Suffrage != ClusterMember.Learner && ClusterProblems.StateOf(member, found.Report) != MemberState.Active);
-        if (!hasFaultyVoter || reserve.Count == 0 || !reserve.All(answer => answer.MayStop))
-        {
-            return reserve;
-        }
-
-        await Task.Delay(TimeSpan.FromSeconds(1), TimeProvider.System, call.Cancellation);
-        return await call.Api.GetReserveAsync(found.Url, call.Cancellation);
     }
 
     private static Command Add()

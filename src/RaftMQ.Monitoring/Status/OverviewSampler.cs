@@ -24,19 +24,32 @@ internal sealed class OverviewSampler(
     private readonly Lock _gate = new();
     private Task<OverviewSample>? _latest;
 
+    /// <summary>The members that were not active when the latest sample began.</summary>
+    private uint[] _latestFaulty = [];
     private long _latestTimestamp;
     private FirstSeen _firstSeen = new();
 
     /// <summary>The applied index and the timestamp of the last read of the queues; null if that read has failed.</summary>
     private (ulong Index, long Timestamp)? _lastRead;
 
-    /// <summary>A sample that is at most a second old.</summary>
+    /// <summary>
+    /// A sample that is at most a second old. It is never older than a fault of a member that this node knows of, because it
+    /// could otherwise allow an operator to stop a second node.
+    /// </summary>
     public Task<OverviewSample> GetAsync()
     {
+        ClusterReport report = StatusReports.OfCluster(queues.Status);
+        uint[] faulty =
+        [
+            .. report.Members.Where(member => ClusterProblems.StateOf(member, report) != MemberState.Active)
+                .Select(member => member.Node),
+        ];
         lock (_gate)
         {
-            if (_latest is null || (_latest.IsCompleted && queues.Clock.GetElapsedTime(_latestTimestamp) >= Interval))
+            bool isOld = _latest is { IsCompleted: true } && queues.Clock.GetElapsedTime(_latestTimestamp) >= Interval;
+            if (_latest is null || isOld || faulty.Except(_latestFaulty).Any())
             {
+                _latestFaulty = faulty;
                 _latestTimestamp = queues.Clock.GetTimestamp();
                 _latest = Task.Run(() => SampleAsync(isAsked: true));
             }

@@ -64,6 +64,24 @@ public sealed class OverviewTests
     }
 
     [Fact]
+    public async Task The_overview_is_not_older_than_a_fault_of_a_member()
+    {
+        await using TwoNodes nodes = await TwoNodes.StartAsync();
+        nodes.Leader.Cluster.Clock.Freeze();
+        (await GetAsync(nodes.Leader)).Problems.ShouldBeEmpty();
+
+        nodes.Leader.Node.Status = nodes.Leader.Node.Status with
+        {
+            UnderstoodByLinked = new Dictionary<NodeId, ClusterVersions>(),
+        };
+
+        (await GetAsync(nodes.Leader)).Problems.ShouldContain(problem => problem.Code == "member-down");
+        int reads = nodes.Leader.Node.LocalReads;
+        await GetAsync(nodes.Leader);
+        nodes.Leader.Node.LocalReads.ShouldBe(reads, "a known fault needs no further sample");
+    }
+
+    [Fact]
     public async Task A_late_response_is_no_problem_while_the_leader_hears_from_the_node()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
