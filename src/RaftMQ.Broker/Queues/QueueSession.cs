@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Routing;
+
 namespace RaftMQ.Broker.Queues;
 
 public sealed class QueueSession(BrokerSession session)
@@ -216,19 +218,31 @@ public sealed class QueueSession(BrokerSession session)
         IEnumerable<QueueInfo> queues, bool withFilters)
     {
         QueueName[] names = [.. queues.Where(queue => queue.Role == QueueRole.Session).Select(queue => queue.Name)];
-        return names is [] ? [] : await session.ScanAsync(
-            state => names.Select(state.ViewOf).OfType<QueueView>().Where(queue => queue.Role == QueueRole.Session)
-                .ToDictionary(queue => queue.Name, queue => Describe(state, queue)),
-            isLarge: withFilters);
+        if (names is [])
+        {
+            return [];
+        }
 
-        MqttSessionResponse Describe(QueueEngine state, QueueView queue) =>
+        (QueueName Name, MqttSessionResponse Session, SessionFilter[]? Filters)[] found = await session.ScanAsync(
+            state => names.Select(state.ViewOf).OfType<QueueView>().Where(queue => queue.Role == QueueRole.Session)
+                .Select(each => (each.Name, Describe(state, each), withFilters ? state.FindSession(each.Name)!.Filters : null))
+                .ToArray(),
+            isLarge: withFilters);
+        return found.ToDictionary(
+            each => each.Name, each => each.Session with { Filters = each.Filters?.Select(PayAndConvert).ToArray() });
+
+        static MqttSessionResponse Describe(QueueEngine state, QueueView queue) =>
             new(MqttQueues.ClientIdOf(queue.Name), queue.HasOwner, queue.Settings.ExpiresUnusedMs)
             {
                 OfflineSinceMs = queue.HasOwner ? null : state.Calendar.DateOf(queue.UsedAtMs),
-                Filters = !withFilters ? null : Array.ConvertAll(
-                    state.FindSession(queue.Name)!.Filters,
-                    each => new MqttFilterResponse($"{each.Text}", each.Qos, each.NoLocal, each.RetainAsPublished)),
             };
+
+        MqttFilterResponse PayAndConvert(SessionFilter filter)
+        {
+            const int BytesPerFilter = 128;
+            session.Connection.PayForResponse(BytesPerFilter + (sizeof(char) * filter.Text.Bytes.Length));
+            return new($"{filter.Text}", filter.Qos, filter.NoLocal, filter.RetainAsPublished);
+        }
     }
 
     /// <summary>Lists the consumers of a queue on all nodes, up to <paramref name="limit"/>.</summary>

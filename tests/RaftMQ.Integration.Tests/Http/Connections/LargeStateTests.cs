@@ -10,10 +10,12 @@ using RaftMQ.Http.Queues;
 using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Configuration;
@@ -88,6 +90,18 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
         }
 
         faults.ShouldBeEmpty();
+    }
+
+    [SlowFact]
+    public async Task The_export_of_a_session_pays_for_its_bytes_and_for_their_Base64()
+    {
+        Service node = await state.GetAsync();
+        await using ClientListener port = await ListenAsync(node, HttpApi.Use);
+        string url = $"http://127.0.0.1:{port.Address.Port}/v1/migration/{LargeState.Session}/session";
+
+        (_, long paid) = await MeasureAsync(node, url, () => 0);
+
+        paid.ShouldBeGreaterThan(LargeState.Filters * LargeState.FilterBytes * (3 + 4) / 3);
     }
 
     [SlowFact]
@@ -256,6 +270,9 @@ public sealed class LargeState : IAsyncDisposable
 {
     internal const int Readers = 45_000;
     internal const long ClientBytes = 12_000_000;
+    internal const string Session = "mqtt-subscription-largeqos1";
+    internal const int Filters = 8_000;
+    internal const int FilterBytes = 250;
 
     private const int Queues = 6_000;
     private const int WithLargeArguments = 64;
@@ -268,7 +285,7 @@ public sealed class LargeState : IAsyncDisposable
     internal static string[] ValuesOf(string parameter) => parameter switch
     {
         "vhost" => ["/"],
-        "queue" => [NameOf("queue", 0), NameOf("stream", 0)],
+        "queue" => [NameOf("queue", 0), NameOf("stream", 0), Session],
         "target" => [NameOf("queue", 0)],
         "exchange" or "source" => [NameOf("exchange", 0)],
         "policy" or "reader" => [NameOf(parameter, 0)],
@@ -285,12 +302,16 @@ public sealed class LargeState : IAsyncDisposable
 
     private static Utf8Text TextOf(string kind, int id) => Utf8Text.Of(NameOf(kind, id));
 
+    private static Utf8Text FilterOf(int id) => Utf8Text.Of($"{id}".PadRight(FilterBytes, 'f'));
+
     private static FieldTable ArgumentsOf(int id) =>
         FieldTable.Of([new("wanted", new string('\u0001', id < WithLargeArguments ? 16_000 : 1))]);
 
     private async Task<Service> StartAsync()
     {
-        _node = new Service(await Service.StartClusterAsync(1, new EngineLimits(), clientBytes: ClientBytes));
+        // The filters of a session count as offsets.
+        var limits = new EngineLimits { MaxOffsets = 2 * Readers };
+        _node = new Service(await Service.StartClusterAsync(1, limits, clientBytes: ClientBytes));
         await FillAsync();
         _node.Cluster.Clock.Freeze();
         await _node.Monitor.History.SampleAsync();
@@ -323,6 +344,25 @@ public sealed class LargeState : IAsyncDisposable
         for (int i = 0; i < WithLargeArguments; i++)
         {
             await PostAsync("exchanges", NameOf("exchange", i), """{"body":"","headers":{"other":1},"mustRoute":false}""");
+        }
+
+        await ImportSessionAsync();
+    }
+
+    private async Task ImportSessionAsync()
+    {
+        var session = new ExportedSession
+        {
+            Bookmark = Utf8Text.Of("b"),
+            ExpiryMs = 3_600_000,
+            Filters = [.. Enumerable.Range(0, Filters).Select(id => new SessionFilter(FilterOf(id), Qos: 1))],
+        };
+        string data = Convert.ToBase64String(session.Encode().Span);
+        foreach (string step in (string[])["begin", "complete"])
+        {
+            Reply reply = await _node!.Post(
+                $"/v1/migration/{Session}/import-session", $$"""{"step": "{{step}}", "bookmark": "a", "data": "{{data}}"}""");
+            reply.Status.ShouldBe(200, reply.Body);
         }
     }
 
