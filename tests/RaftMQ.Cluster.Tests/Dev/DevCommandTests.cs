@@ -166,7 +166,7 @@ public sealed class DevCommandTests : IDisposable
         await Eventually.TrueAsync(async () => await _run[3].ReportAsync() is { Phase: "member" }, () => again.Output);
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task A_second_supervisor_on_the_same_folder_or_port_is_refused()
     {
         await _run.StartAsync();

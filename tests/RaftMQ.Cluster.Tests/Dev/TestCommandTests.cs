@@ -154,7 +154,7 @@ public sealed class TestCommandTests : IDisposable
         (await broker.ExitAsync()).ShouldBe(9);
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task A_kill_leaves_neither_a_process_nor_a_file()
     {
         using RaftMqProcess broker = Start("test", "--", "sh", "-c", "trap '' TERM; sleep 600 & echo pids $$ $!; wait");

@@ -178,8 +178,10 @@ public sealed class EntryFormatTests
 
             payload.Length.ShouldBeInRange(BatchWriter.DefaultMaxBytes - 71_000, BatchWriter.DefaultMaxBytes);
             Batch.TryRead(payload, out Batch batch).ShouldBeTrue();
-            batch.WithUsers().Select(sent => Convert.ToHexString(((Publish)sent.Request.ReadOperation()).Content.Body.Span))
-                .ShouldBe(bodies.Select(Convert.ToHexString));
+            Assert.Equal(
+                bodies.Select(Convert.ToHexString),
+                batch.WithUsers().Select(sent => Convert.ToHexString(((Publish)sent.Request.ReadOperation()).Content.Body.Span)),
+                StringComparer.Ordinal);
         }
 
         bool TryAdd(byte[] body) =>

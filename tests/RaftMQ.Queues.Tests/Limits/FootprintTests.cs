@@ -29,7 +29,7 @@ public sealed class FootprintTests
 
     [SlowTheory]
     [InlineData(1, 200_000, 0, 0, 0)]
-    [InlineData(1, 100_000, 100_000, 0, 0)]
+    [FullData(1, 100_000, 100_000, 0, 0)]
     [InlineData(9_000, 9_000, 0, 0, 0)]
     [InlineData(10, 50_000, 0, 50_000, 0)]
     [InlineData(10, 0, 0, 0, 20_000)]
@@ -48,7 +48,8 @@ public sealed class FootprintTests
     }
 
     [SlowTheory]
-    [InlineData(1, 1_000_000, false)]
+    [InlineData(1, 100_000, false)]
+    [FullData(1, 1_000_000, false)]
     [InlineData(5_000, 5_000, false)]
     [InlineData(5_000, 5_000, true)]
     public void The_engine_estimates_the_memory_of_the_trash(int queues, int messages, bool deletes)
@@ -71,9 +72,9 @@ public sealed class FootprintTests
     /// <summary>Each message is alone in its entry. The pod's 302 MB then hold ten million messages of the usual kinds.</summary>
     [SlowTheory]
     [InlineData(8, 1, 30)]
-    [InlineData(100_000, 1, 40)]
-    [InlineData(8, 10, 50)]
-    [InlineData(8, 255, 220)]
+    [FullData(100_000, 1, 40)]
+    [FullData(8, 10, 50)]
+    [FullData(8, 255, 220)]
     public void The_engine_estimates_the_memory_of_blocks(int keys, int priorities, int maxBytesOfEach)
     {
         const int Messages = 200_000;
@@ -108,8 +109,8 @@ public sealed class FootprintTests
     [SlowTheory]
     [InlineData(1)]
     [InlineData(100)]
-    [InlineData(20_000)]
-    [InlineData(200_000)]
+    [FullData(20_000)]
+    [FullData(200_000)]
     public void A_message_of_a_group_needs_at_most_140_bytes(int groups)
     {
         const int Messages = 200_000;

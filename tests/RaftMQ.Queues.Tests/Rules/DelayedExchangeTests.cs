@@ -121,10 +121,11 @@ public sealed class DelayedExchangeTests
     /// the limit of the tenant is halved.
     /// </summary>
     [Theory]
+    [Sampled]
     [InlineData(2, null)]
     [InlineData(4, 100L)]
-    [InlineData(10, null)]
-    [InlineData(30, 150L)]
+    [FullData(10, null)]
+    [FullData(30, 150L)]
     public void Due_messages_leave_space_for_other_virtual_hosts(int queues, long? ownLimit)
     {
         uint other = _test.Do(new CreateVirtualHost(Utf8Text.Of("other"))).Declared.Id;

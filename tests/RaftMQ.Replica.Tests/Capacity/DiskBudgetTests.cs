@@ -94,7 +94,7 @@ public sealed class DiskBudgetTests
             .ShouldBe(new DiskSpaceInput(WalSpace.Ample, freeBytes, BudgetBytes: null), "free space is counted in segments");
     }
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public void A_folder_above_a_lowered_budget_is_freed_by_consuming()
     {
         const int Messages = 24_000;

@@ -12,7 +12,7 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
 {
     private const int Published = 8;
 
-    [SlowFact]
+    [SlowFact(Tier.Full)]
     public async Task Prefetch_zero_lets_a_consumer_of_a_classic_queue_hold_more_than_any_prefetch_count()
     {
         await FillAsync("a", 66_000);
