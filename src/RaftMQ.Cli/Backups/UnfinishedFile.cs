@@ -24,6 +24,7 @@ internal sealed class UnfinishedFile : IDisposable
         // Open the stream without a buffer. With a buffer, closing the stream after a write to a full disk would repeat the
         // failed write.
         _file = new FileStream(_part, FileMode.CreateNew, FileAccess.Write, FileShare.Delete, bufferSize: 0);
+        WindowsAccess.MakePrivate(_file);
         _signals = [EndBy(PosixSignal.SIGINT, 2), EndBy(PosixSignal.SIGTERM, 15)];
     }
 

@@ -115,10 +115,13 @@ internal static class DefinitionsCommand
             using Stream output = path == Standard ? CommandConsole.OpenStandardOutput() : new FileStream(path, options);
 
             // A file that exists keeps its mode, so set the mode again. A device such as /dev/null is left alone.
-            if (output is FileStream file && !OperatingSystem.IsWindows()
-                && !file.Name.StartsWith("/dev/", StringComparison.Ordinal))
+            if (path != Standard && output is FileStream file && !file.Name.StartsWith("/dev/", StringComparison.Ordinal))
             {
-                File.SetUnixFileMode(file.SafeFileHandle, OwnerOnly);
+                WindowsAccess.MakePrivate(file);
+                if (!OperatingSystem.IsWindows())
+                {
+                    File.SetUnixFileMode(file.SafeFileHandle, OwnerOnly);
+                }
             }
 
             using (var writer = new Utf8JsonWriter(

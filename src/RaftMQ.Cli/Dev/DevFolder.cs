@@ -31,7 +31,7 @@ internal sealed class DevFolder : IDisposable
         var made = new CreatedFolders(path);
         try
         {
-            Directory.CreateDirectory(path);
+            WindowsAccess.CreatePrivateFolder(path);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

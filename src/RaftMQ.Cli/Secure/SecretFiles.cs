@@ -10,7 +10,7 @@ internal static class SecretFiles
     {
         if (OperatingSystem.IsWindows())
         {
-            Directory.CreateDirectory(folder);
+            WindowsAccess.CreatePrivateFolder(folder);
         }
         else if (!Directory.Exists(folder))
         {
@@ -51,6 +51,7 @@ internal static class SecretFiles
         }
 
         using var file = new FileStream(path, options);
+        WindowsAccess.MakePrivate(file);
         file.Write(Encoding.UTF8.GetBytes(text));
         file.Flush(flushToDisk: true);
     }

@@ -2,7 +2,7 @@ namespace RaftMQ.Server.Hosting;
 
 /// <summary>
 /// Makes all files that this program creates readable only by their owner, whatever the mode of the folder. Data files, backups
-/// and logs may all contain messages.
+/// and logs may all contain messages. Windows has no umask; see <see cref="RaftMQ.Storage.Files.WindowsAccess"/>.
 /// </summary>
 internal static partial class OwnerOnly
 {

@@ -1,6 +1,6 @@
 using Microsoft.Win32.SafeHandles;
 
-// In this project, only this file and NativeFiles.cs access the real file system.
+// In this project, only this file, NativeFiles.cs and WindowsAccess.cs access the real file system.
 #pragma warning disable RS0030
 namespace RaftMQ.Storage.Files;
 
@@ -16,7 +16,7 @@ public sealed class PhysicalFileSystem : IFileSystem
     public PhysicalFileSystem(string path)
     {
         _path = Path.GetFullPath(path);
-        Directory.CreateDirectory(_path);
+        WindowsAccess.CreatePrivateFolder(_path);
     }
 
     private PhysicalFileSystem(string path, bool isReadOnly) => (_path, _isReadOnly) = (path, isReadOnly);
@@ -135,7 +135,7 @@ public sealed class PhysicalFileSystem : IFileSystem
             File.Move(path, $"{path}.{suffix}");
         }
 
-        Directory.CreateDirectory(path);
+        WindowsAccess.CreatePrivateFolder(path);
         NativeFiles.SyncFolder(Path.GetDirectoryName(path)!);
     }
 
