@@ -10,9 +10,6 @@ internal static class LargeArray
     /// <summary>Other threads may take the memory that a collection has returned.</summary>
     private const int Retries = 2;
 
-    /// <summary>With more than this in use, the heap is really full. The collector needs the last tenth.</summary>
-    private static readonly long MaxUsedBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 10 * 9;
-
     /// <summary>The content of the array is undefined.</summary>
     public static byte[] Allocate(int length) => WithRetries(length, static bytes => GC.AllocateUninitializedArray<byte>(bytes));
 
@@ -31,20 +28,26 @@ internal static class LargeArray
         return copy;
     }
 
-    /// <summary>The runtime collects the whole heap before it throws. So hardly any garbage counts as used.</summary>
-    internal static byte[] WithRetries(int length, Func<int, byte[]> allocate, long? maxUsedBytes = null)
+    internal static byte[] WithRetries(int length, Func<int, byte[]> allocate, long? limitBytes = null)
     {
-        long mayBeUsed = (maxUsedBytes ?? MaxUsedBytes) - length;
         for (int retry = 0; ; retry++)
         {
             try
             {
                 return allocate(length);
             }
-            catch (OutOfMemoryException) when (retry < Retries && GC.GetTotalMemory(forceFullCollection: false) <= mayBeUsed)
+            catch (OutOfMemoryException) when (retry < Retries && WouldFit(length, limitBytes))
             {
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
             }
         }
     }
+
+    /// <summary>
+    /// The runtime collects the whole heap before it throws, so hardly any garbage counts as used. The collector needs the last
+    /// tenth of the limit.
+    /// </summary>
+    private static bool WouldFit(int length, long? limitBytes) =>
+        GC.GetTotalMemory(forceFullCollection: false) + length
+        <= (limitBytes ?? GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) / 10 * 9;
 }

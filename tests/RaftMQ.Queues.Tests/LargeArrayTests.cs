@@ -28,7 +28,7 @@ public sealed class LargeArrayTests
     public void A_heap_that_is_really_full_is_not_collected_again()
     {
         Should.Throw<OutOfMemoryException>(
-            () => LargeArray.WithRetries(7, length => Allocate(length, failures: 1), maxUsedBytes: 1_000));
+            () => LargeArray.WithRetries(7, length => Allocate(length, failures: 1), limitBytes: 1_000));
 
         _collectionsAtAttempts.Count.ShouldBe(1);
     }

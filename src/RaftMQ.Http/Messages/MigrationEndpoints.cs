@@ -1,3 +1,5 @@
+using RaftMQ.Memory;
+
 namespace RaftMQ.Http.Messages;
 
 /// <summary>The requests with which <c>raftmq migrate</c> moves messages and MQTT sessions between clusters.</summary>
@@ -132,7 +134,7 @@ internal static class MigrationEndpoints
 
     private static Utf8String ToBase64(ReadOnlyMemory<byte> bytes)
     {
-        byte[] text = new byte[Base64.GetMaxEncodedToUtf8Length(bytes.Length)];
+        byte[] text = LargeArray.Allocate(Base64.GetMaxEncodedToUtf8Length(bytes.Length));
         Base64.EncodeToUtf8(bytes.Span, text, out _, out _);
         return new Utf8String(text);
     }

@@ -64,8 +64,10 @@ internal static class JsonText
         }
 
         byte[] bytes = LargeArray.Allocate(length);
-        Base64.DecodeFromUtf8(text, bytes, out _, out _);
-        return bytes;
+        Base64.DecodeFromUtf8(text, bytes, out _, out int written);
+
+        // The rest of the array would hold old bytes of the heap.
+        return written == length ? bytes : null;
     }
 
     /// <summary>Removes the bytes before the first escape from the text, and returns them.</summary>
