@@ -107,7 +107,11 @@ internal static class DefinitionsCommand
         try
         {
             var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, BufferSize = 0 };
-            if (!OperatingSystem.IsWindows())
+            if (OperatingSystem.IsWindows())
+            {
+                options.Share = FileShare.None;
+            }
+            else
             {
                 options.UnixCreateMode = OwnerOnly;
             }

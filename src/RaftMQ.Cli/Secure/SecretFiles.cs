@@ -45,7 +45,11 @@ internal static class SecretFiles
     public static void WriteNew(string path, string text)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
+        if (OperatingSystem.IsWindows())
+        {
+            options.Share = FileShare.None;
+        }
+        else
         {
             options.UnixCreateMode = OwnerFile;
         }

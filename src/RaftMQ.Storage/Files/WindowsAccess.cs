@@ -23,7 +23,7 @@ public static class WindowsAccess
         }
     }
 
-    /// <summary>Call this method before the first write.</summary>
+    /// <summary>Call this method before the first write, and do not share the file for reading.</summary>
     public static void MakePrivate(FileStream file)
     {
         // A device or a pipe cannot seek.
@@ -51,7 +51,7 @@ public static class WindowsAccess
                 file.SetAccessControl(rights);
             }
         }
-        catch (Exception failure) when (failure is UnauthorizedAccessException or NotSupportedException)
+        catch (Exception error) when (error is UnauthorizedAccessException or NotSupportedException or InvalidOperationException)
         {
             // The file system has no rights, or its server or owner decides on them.
         }
