@@ -57,7 +57,7 @@ public sealed partial class FailedEntryTests
     /// <summary>
     /// A program without the bug writes the log, so that the entries after the failing entry are certain to exist.
     /// </summary>
-    [SlowFact(Tier.Full)]
+    [SlowFact]
     public async Task A_recovery_skips_entries_or_stops_before_one_also_if_they_run_out_of_memory()
     {
         using var program = new BuggyProgram(runsOutOfMemory: true);

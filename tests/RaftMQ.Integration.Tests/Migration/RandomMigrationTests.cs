@@ -12,7 +12,7 @@ public sealed class RandomMigrationTests
     /// <summary>
     /// The first six have a source that poses as RabbitMQ, and so move over AMQP. Three seeds in a row have each kind of crash.
     /// </summary>
-    public static TheoryData<int> Seeds => [.. Effort.Of<int[]>(gate: [1, 2, 7, 9], full: [.. Enumerable.Range(1, 12)])];
+    public static TheoryData<int> Seeds => [.. Effort.Of<int[]>(gate: [1, 2, 7, 8], full: [.. Enumerable.Range(1, 12)])];
 
     [SlowTheory]
     [MemberData(nameof(Seeds))]

@@ -71,9 +71,9 @@ public sealed class FootprintTests
 
     /// <summary>Each message is alone in its entry. The pod's 302 MB then hold ten million messages of the usual kinds.</summary>
     [SlowTheory]
-    [InlineData(8, 1, 30)]
+    [FullData(8, 1, 30)]
     [FullData(100_000, 1, 40)]
-    [FullData(8, 10, 50)]
+    [InlineData(8, 10, 50)]
     [FullData(8, 255, 220)]
     public void The_engine_estimates_the_memory_of_blocks(int keys, int priorities, int maxBytesOfEach)
     {
