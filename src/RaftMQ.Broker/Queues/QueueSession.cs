@@ -223,13 +223,13 @@ public sealed class QueueSession(BrokerSession session)
             return [];
         }
 
-        (QueueName Name, MqttSessionResponse Session, SessionFilter[]? Filters)[] found = await session.ScanAsync(
+        (QueueName Name, MqttSessionResponse Response, SessionInfo? Info)[] found = await session.ScanAsync(
             state => names.Select(state.ViewOf).OfType<QueueView>().Where(queue => queue.Role == QueueRole.Session)
-                .Select(each => (each.Name, Describe(state, each), withFilters ? state.FindSession(each.Name)!.Filters : null))
+                .Select(each => (each.Name, Describe(state, each), withFilters ? state.FindSession(each.Name) : null))
                 .ToArray(),
             isLarge: withFilters);
         return found.ToDictionary(
-            each => each.Name, each => each.Session with { Filters = each.Filters?.Select(PayAndConvert).ToArray() });
+            each => each.Name, each => each.Response with { Filters = each.Info?.Filters.Select(PayAndConvert).ToArray() });
 
         static MqttSessionResponse Describe(QueueEngine state, QueueView queue) =>
             new(MqttQueues.ClientIdOf(queue.Name), queue.HasOwner, queue.Settings.ExpiresUnusedMs)

@@ -3,8 +3,8 @@ using RaftMQ.Broker.Trash;
 namespace RaftMQ.Monitoring.Status;
 
 /// <summary>
-/// Samples the overview on demand, at most once a second for all clients. It also takes rare samples while nobody asks, to learn
-/// when problems begin.
+/// Samples the overview on demand for all clients: at most once a second, and again when a member fails. It also takes rare
+/// samples while nobody asks, to learn when problems begin.
 /// </summary>
 internal sealed class OverviewSampler(
     IQueueService queues, ClusterPoll poll, OwnIds ownIds, Func<QueueEngine, Observation> observe)
