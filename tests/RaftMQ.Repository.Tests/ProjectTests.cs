@@ -116,7 +116,7 @@ public sealed partial class ProjectTests
     }
 
     [Fact]
-    public void The_ban_is_lifted_only_in_the_two_files_that_touch_the_machine()
+    public void The_ban_is_lifted_only_in_the_files_that_touch_the_machine()
     {
         string[] lifted =
         [
@@ -125,7 +125,10 @@ public sealed partial class ProjectTests
         ];
 
         lifted.ShouldBe(
-            ["src/RaftMQ.Storage/Files/NativeFiles.cs", "src/RaftMQ.Storage/Files/PhysicalFileSystem.cs"],
+            [
+                "src/RaftMQ.Storage/Files/NativeFiles.cs", "src/RaftMQ.Storage/Files/PhysicalFileSystem.cs",
+                "src/RaftMQ.Storage/Files/WindowsAccess.cs",
+            ],
             ignoreOrder: true);
     }
 
