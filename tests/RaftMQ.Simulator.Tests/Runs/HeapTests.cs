@@ -15,7 +15,7 @@ public sealed class HeapTests
     public void A_memory_leak_shows_as_growth_of_the_heap(int leftByARun)
     {
         const int Runs = 200;
-        var left = new ConcurrentBag<byte[]>();
+        var left = new ConcurrentQueue<byte[]>();
         SimulationOptions[] plan =
             [.. Enumerable.Range(1, Runs).Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 1_000 })];
         var runner = new Runner(Leak, plan) { Workers = 2 };
@@ -28,9 +28,12 @@ public sealed class HeapTests
         grownBy.ShouldBeInRange(expected - 2_000_000, expected + 2_000_000, $"{left.Count} runs");
         runner.Totals.Figures.Runs.ShouldBe(Runs);
 
+        // Otherwise a thread may still refer to the arrays when the next case begins, and its heap would shrink.
+        left.Clear();
+
         SimulationResult Leak(SimulationOptions options)
         {
-            left.Add(new byte[leftByARun]);
+            left.Enqueue(new byte[leftByARun]);
             return StubSimulations.Passing(options);
         }
     }
