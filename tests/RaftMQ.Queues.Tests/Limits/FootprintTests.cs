@@ -48,8 +48,7 @@ public sealed class FootprintTests
     }
 
     [SlowTheory]
-    [InlineData(1, 100_000, false)]
-    [FullData(1, 1_000_000, false)]
+    [InlineData(1, 1_000_000, false)]
     [InlineData(5_000, 5_000, false)]
     [InlineData(5_000, 5_000, true)]
     public void The_engine_estimates_the_memory_of_the_trash(int queues, int messages, bool deletes)
