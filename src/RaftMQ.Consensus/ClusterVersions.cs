@@ -9,7 +9,7 @@ namespace RaftMQ.Consensus;
 /// <param name="Newest">The newest supported version, at most 65,535; 0 if the versions are unknown.</param>
 public readonly record struct ClusterVersions(int Oldest, int Newest)
 {
-    public static ClusterVersions OfThisProgram { get; } = new(Oldest: 1, Newest: 4);
+    public static ClusterVersions OfThisProgram { get; } = new(Oldest: 1, Newest: 5);
 
     /// <summary>
     /// The oldest version in which the program works with peers and serves clients: that of the last release. The program only

@@ -3,12 +3,12 @@ namespace RaftMQ.Queues;
 /// <summary>
 /// Names every rule that depends on the cluster version. Other code reads a property of this type, and never compares versions.
 /// No property is ever deleted, because the log of every release must give the same state again. A leader accepts no request
-/// below version 3, so only apply reads the properties of versions 2 and 3.
+/// below version 4, so only apply reads the properties of versions 2 to 4.
 /// </summary>
 /// <param name="Version">The cluster version. Release 0.1.0 has version 1, release 0.2.0 has version 2, and so on.</param>
 public readonly record struct ClusterFeatures(int Version)
 {
-    public static ClusterFeatures Newest => new(4);
+    public static ClusterFeatures Newest => new(5);
 
     // Version 4
 
