@@ -10,6 +10,20 @@ public readonly record struct ClusterFeatures(int Version)
 {
     public static ClusterFeatures Newest => new(5);
 
+    // Version 5
+
+    /// <summary>Whether a headers exchange compares a string and a byte array by their content, as RabbitMQ does.</summary>
+    public bool MatchesHeadersByContent => Version >= 5;
+
+    /// <summary>
+    /// Whether the group and the priority of a strict publish act or are refused, and whether its known deduplication id also
+    /// keeps it from the queues without a window.
+    /// </summary>
+    public bool ObeysStrictOptions => Version >= 5;
+
+    /// <summary>Whether an MQTT session without an expiry of its own stays until others need its room.</summary>
+    public bool HasOpenEndedSessions => Version >= 5;
+
     // Version 4
 
     /// <summary>Whether long queues are packed into blocks (src/RaftMQ.Queues/README.md#packed-blocks).</summary>
