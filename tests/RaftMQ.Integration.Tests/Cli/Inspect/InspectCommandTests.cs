@@ -66,7 +66,7 @@ public sealed class InspectCommandTests : IDisposable
         output.Split('\n')[1]
             .ShouldEndWith(
                 "bootstrap   2023-11-14 22:13:20.001Z        113  cluster 000000000000000000000000000000c1 created by node 1; "
-                + "cluster version 4; members 1/7");
+                + $"cluster version {Consensus.ClusterVersions.OfThisProgram.Newest}; members 1/7");
     }
 
     [Fact]

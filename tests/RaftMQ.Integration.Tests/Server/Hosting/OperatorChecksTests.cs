@@ -13,7 +13,7 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
     [InlineData("\"nodeId\": 1", "\"nodeId\": 1", 0)]
     [InlineData("\"nodeId\": 1", "\"nodeId\": 1, \"nodeid2\": 1", 2)]
     [InlineData(": 1,", ": 2,", 3)]
-    [InlineData("\"nodeId\": 1", "\"nodeId\": 1, \"maxClusterVersion\": 3", 3)]
+    [InlineData("\"nodeId\": 1", "\"nodeId\": 1, \"maxClusterVersion\": 4", 3)]
     public async Task The_check_beside_a_running_node_ends_as_the_next_start_does(string old, string text, int code)
     {
         ConfigurationFile file = ServeFile();
@@ -56,17 +56,17 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
     public async Task The_cluster_version_rises_only_when_the_operator_stops_holding_it_back()
     {
         ConfigurationFile file = ServeFile();
-        Process node = StartProgram("env", "RAFTMQ_MAX_CLUSTER_VERSION=3", ProgramPath, "serve", "--config", file.Path);
+        Process node = StartProgram("env", "RAFTMQ_MAX_CLUSTER_VERSION=4", ProgramPath, "serve", "--config", file.Path);
         await UntilLeader();
         await Put("/topic", """{"topic":"orders"}""");
-        (await VersionAsync()).ShouldBe(3);
+        (await VersionAsync()).ShouldBe(4);
         await Stop(node);
         await EndOf(node);
 
         Start("serve", "--config", file.Path);
         await UntilLeader();
 
-        await Eventually.TrueAsync(async () => await VersionAsync() > 3, () => "the version has not risen");
+        await Eventually.TrueAsync(async () => await VersionAsync() > 4, () => "the version has not risen");
     }
 
     [SlowFact]
