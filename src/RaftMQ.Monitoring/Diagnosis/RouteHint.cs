@@ -135,7 +135,8 @@ internal sealed class RouteHint(string exchange, ExchangeType? type, string rout
 
         Field? HeaderFor(Field condition) => sent.TryGetValue(new(condition.Name), out Field found) ? found : null;
 
-        bool IsUnmet(Field condition) => HeaderFor(condition) is not { } header || !HeadersPattern.IsMet(condition, header);
+        bool IsUnmet(Field condition) =>
+            HeaderFor(condition) is not { } header || !HeadersPattern.IsMet(condition, header, ClusterFeatures.Newest);
 
         bool DiffersInText(Field condition) =>
             HeaderFor(condition) is not { } header || TextOf(header).Trim('"') != TextOf(condition).Trim('"');

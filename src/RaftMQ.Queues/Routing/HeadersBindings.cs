@@ -21,6 +21,9 @@ internal sealed class HeadersBindings : IBindingIndex
     private readonly Dictionary<Utf8Text, int> _combinations = [];
     private int _termsOfOneHeader;
 
+    /// <summary>How the keys of <see cref="_byKey"/> are computed; see <see cref="HeadersPattern.HashOf"/>.</summary>
+    private bool _hashesBytes = true;
+
     public void Add(Binding binding)
     {
         var pattern = new HeadersPattern(binding.Arguments);
@@ -46,6 +49,11 @@ internal sealed class HeadersBindings : IBindingIndex
     public void Find(RouteSearch search)
     {
         bool usesIndex = search.Features.IndexesHeaders && _patterns.Count > MaxScanned;
+        if (usesIndex && _hashesBytes != search.Features.MatchesHeadersByContent)
+        {
+            Rehash(search.Features.MatchesHeadersByContent);
+        }
+
         foreach (Binding binding in usesIndex ? CandidatesOf(search).Distinct() : _patterns.Keys)
         {
             if (!search.TrySpend(Work.Comparison))
@@ -60,10 +68,24 @@ internal sealed class HeadersBindings : IBindingIndex
         }
     }
 
-    private static ulong KeyOf(Field[] term) => term.Aggregate(0UL, (sum, field) => sum + HeadersPattern.HashOf(field));
+    /// <summary>The candidates count as work, so an old log must find the same candidates as the release that wrote it.</summary>
+    private void Rehash(bool hashesBytes)
+    {
+        _hashesBytes = hashesBytes;
+        _byKey.Clear();
+        foreach ((Binding binding, HeadersPattern pattern) in _patterns)
+        {
+            foreach (Field[] term in pattern.Terms())
+            {
+                _byKey.Add(new Entry(KeyOf(term), binding.Id, binding));
+            }
+        }
+    }
+
+    private ulong KeyOf(Field[] term) => term.Aggregate(0UL, (sum, field) => sum + HeadersPattern.HashOf(field, _hashesBytes));
 
     /// <summary>Null if the message lacks one of the headers.</summary>
-    private static ulong? KeyOf(FieldTable names, RouteSearch search)
+    private ulong? KeyOf(FieldTable names, RouteSearch search)
     {
         ulong sum = 0;
         foreach (Field name in names)
@@ -73,7 +95,7 @@ internal sealed class HeadersBindings : IBindingIndex
                 return null;
             }
 
-            sum += HeadersPattern.HashOf(header);
+            sum += HeadersPattern.HashOf(header, _hashesBytes);
         }
 
         return sum;
@@ -106,7 +128,7 @@ internal sealed class HeadersBindings : IBindingIndex
                 yield break;
             }
 
-            yield return HeadersPattern.HashOf(header);
+            yield return HeadersPattern.HashOf(header, _hashesBytes);
         }
 
         foreach (Utf8Text names in _combinations.Keys)

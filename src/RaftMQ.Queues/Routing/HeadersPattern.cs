@@ -32,22 +32,18 @@ public sealed class HeadersPattern
     public static List<Field> ConditionsOf(FieldTable arguments) => new HeadersPattern(arguments)._fields;
 
     /// <summary>Whether the value of a header meets a condition. A condition of the type V matches any value.</summary>
-    public static bool IsMet(Field condition, Field header) =>
-        condition.Type == 'V' || (NumberOf(condition), NumberOf(header)) switch
-        {
-            (long a, long b) => condition.Type == 'T' == (header.Type == 'T') && a == b,
-            (double a, double b) when condition.Type != 'D' && header.Type != 'D' => a.Equals(b),
-            _ => condition.Type == header.Type && condition.Value.Span.SequenceEqual(header.Value.Span),
-        };
+    public static bool IsMet(Field condition, Field header, ClusterFeatures features) => condition.Type == 'V'
+        || AreEqual(condition, header) || (features.MatchesHeadersByContent && HaveSameContent(condition, header));
 
     /// <summary>
     /// A hash of the name and the value. A header and a condition that it meets have the same hash, unless the condition has the
     /// type V. The hash is the same on all nodes, and reads only the beginning of a long value.
     /// </summary>
-    internal static ulong HashOf(Field field)
+    /// <param name="hashesBytes">Whether a byte array is hashed like a string. Otherwise its content is not read.</param>
+    internal static ulong HashOf(Field field, bool hashesBytes)
     {
         long seed = (long)RecordHash.OfBytes(0, field.Name.Span);
-        if (field.Type == 'S')
+        if (field.Type == 'S' || (field.Type == 'x' && hashesBytes))
         {
             return RecordHash.OfBytes(seed, field.Value.Span[..Math.Min(field.Value.Length, Work.BytesPerStep)]);
         }
@@ -86,6 +82,25 @@ public sealed class HeadersPattern
 
         return _all;
     }
+
+    private static bool AreEqual(Field condition, Field header) => (NumberOf(condition), NumberOf(header)) switch
+    {
+        (long a, long b) => condition.Type == 'T' == (header.Type == 'T') && a == b,
+        (double a, double b) when condition.Type != 'D' && header.Type != 'D' => a.Equals(b),
+        _ => condition.Type == header.Type && condition.Value.Span.SequenceEqual(header.Value.Span),
+    };
+
+    /// <summary>
+    /// RabbitMQ compares values without their type tags. It keeps the tags inside an array or a table, so these must be empty, or
+    /// equal in every byte.
+    /// </summary>
+    private static bool HaveSameContent(Field condition, Field header) => (condition.Type, header.Type) switch
+    {
+        ('S', 'x') or ('x', 'S') => condition.Value.Span.SequenceEqual(header.Value.Span),
+        ('A', 'F') or ('F', 'A') => condition.Value.IsEmpty && header.Value.IsEmpty,
+        ('t', 't') or ('T', _) => Equals(NumberOf(condition), NumberOf(header)),
+        _ => false,
+    };
 
     /// <summary>
     /// Decodes a value of fixed size, such as a number. Returns null for a value of variable length, because decoding such a

@@ -95,7 +95,7 @@ internal sealed class RouteSearch
     public bool HasHeader(Field field)
     {
         TrySpend(Work.Comparison + ((field.Name.Length + field.Value.Length) / Work.BytesPerStep));
-        return Headers.TryGetValue(new Utf8Text(field.Name), out Field header) && HeadersPattern.IsMet(field, header);
+        return Headers.TryGetValue(new Utf8Text(field.Name), out Field header) && HeadersPattern.IsMet(field, header, Features);
     }
 
     /// <summary>The bytes that a hash exchange hashes; empty if the message lacks the header or the property.</summary>

@@ -308,6 +308,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
             5 => [.. Name(name, 'd'), 0x3F, 0xF0, 0, 0, 0, 0, 0, 0],
             6 => [.. Name(name, 'f'), 0x3F, 0x80, 0, 0],
             7 => [.. Name(name, 'T'), 0, 0, 0, 0, 0, 0, 0, one],
+            8 when one == 1 => [.. Name(name, 'x'), 0, 0, 0, 1, (byte)'1'],
             _ => Text(name, "1"),
         };
     })];

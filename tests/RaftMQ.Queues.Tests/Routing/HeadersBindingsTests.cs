@@ -24,7 +24,7 @@ public sealed class HeadersBindingsTests
     public void The_index_finds_the_same_queues_as_a_comparison_with_every_binding()
     {
         var random = new Random(119);
-        TestEngine[] engines = [new(version: 3), new()];
+        TestEngine[] engines = [new(version: 3), new(version: 4)];
         var bindings = new Bind?[Queues];
         HashSet<int> counts = [];
         Array.ForEach(engines, DeclareQueues);
@@ -44,6 +44,40 @@ public sealed class HeadersBindingsTests
         }
 
         counts.Count.ShouldBeGreaterThan(5);
+    }
+
+    /// <summary>
+    /// The values of one row match each other in RabbitMQ 4.2, and no value of another row. With all bindings on one exchange, the
+    /// index chooses the candidates.
+    /// </summary>
+    [Theory]
+    [InlineData(4)]
+    [InlineData(5)]
+    public void A_header_matches_by_its_content_also_in_bindings_from_before_the_version_rose(int versionOfBindings)
+    {
+        (char Type, byte[] Value)[][] rows =
+        [
+            [('S', [1]), ('x', [1])], [('S', []), ('x', [])], [('S', [0xFF]), ('x', [0xFF])], [('t', [1]), ('t', [2])],
+            [('t', [0])], [('b', [1]), ('u', [0, 1])], [('f', [0x3F, 0x80, 0, 0]), ('d', [0x3F, 0xF0, 0, 0, 0, 0, 0, 0])],
+            [('A', []), ('F', [])], [('A', [(byte)'S', 0, 0, 0, 0])], [('A', [(byte)'x', 0, 0, 0, 0])],
+        ];
+        var engine = new TestEngine(versionOfBindings);
+        DeclareQueues(engine);
+        foreach ((int queue, (char Type, byte[] Value) value) in rows.SelectMany(row => row).Index())
+        {
+            engine.Do(Binding(queue, TableOf(value)));
+        }
+
+        engine.Do(Message(TableOf(('x', [1])))).Published.QueueCount.ShouldBe(versionOfBindings == 4 ? 1 : 2);
+        engine.SetVersion(5);
+
+        foreach ((char Type, byte[] Value)[] row in rows)
+        {
+            Array.ForEach(row, value => engine.Do(Message(TableOf(value))).Published.QueueCount.ShouldBe(row.Length));
+        }
+
+        static FieldTable TableOf((char Type, byte[] Value) value) =>
+            FieldTable.Join([new Field("h"u8.ToArray(), value.Type, value.Value)]);
     }
 
     [Theory]

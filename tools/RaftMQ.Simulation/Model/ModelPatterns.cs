@@ -10,12 +10,13 @@ namespace RaftMQ.Simulation.Model;
 internal static class ModelPatterns
 {
     /// <summary>Whether a message matches a binding, for this type of exchange.</summary>
-    public static bool Matches(BindingInfo binding, ExchangeType type, Utf8Text routingKey, FieldTable headers) => type switch
+    public static bool Matches(
+        BindingInfo binding, ExchangeType type, Utf8Text routingKey, FieldTable headers, ClusterFeatures features) => type switch
     {
         ExchangeType.Direct => binding.RoutingKey == routingKey,
         ExchangeType.Fanout => true,
         ExchangeType.Topic => MatchesWords(Words(binding.RoutingKey), Words(routingKey)),
-        _ => MatchesHeaders(binding.Arguments, headers),
+        _ => MatchesHeaders(binding.Arguments, headers, features.MatchesHeadersByContent),
     };
 
     public static FieldTable HeadersIn(ReadOnlyMemory<byte> properties) =>
@@ -33,13 +34,15 @@ internal static class ModelPatterns
     public static bool AsksForHeaders(BindingInfo binding) => Asked(binding.Arguments).Any();
 
     /// <summary>Whether headers match the arguments of a binding of a headers exchange.</summary>
-    private static bool MatchesHeaders(FieldTable arguments, FieldTable headers)
+    private static bool MatchesHeaders(FieldTable arguments, FieldTable headers, bool byContent)
     {
         bool[] matches = [.. Asked(arguments)
             .Select(argument => Fields(headers)
                 .Where(header => NameOf(header) == NameOf(argument) && (NameOf(header), header.Type) != ("BCC", 'A'))
                 .Take(1)
-                .Any(header => argument.Type == 'V' || AreEqual(argument, header)))];
+                .Any(header => argument.Type == 'V' || AreEqual(argument, header)
+                    || (byContent && AreEqual(ContentOf(argument.Type == 'T' ? argument with { Type = 'l' } : argument),
+                        ContentOf(header)))))];
         return MatchOf(arguments).StartsWith("any", StringComparison.Ordinal) ? matches.Contains(true) : !matches.Contains(false);
     }
 
@@ -60,6 +63,14 @@ internal static class ModelPatterns
         return areNumbers || areFractions ? Equals(one.ToObject(), other.ToObject())
             : one.Type == other.Type && one.Value.Span.SequenceEqual(other.Value.Span);
     }
+
+    private static Field ContentOf(Field field) => field switch
+    {
+        { Type: 'x' } => field with { Type = 'S' },
+        { Type: 'F', Value.IsEmpty: true } => field with { Type = 'A' },
+        { Type: 't' } => field with { Value = new[] { Math.Min(field.Value.Span[0], (byte)1) } },
+        _ => field,
+    };
 
     private static bool IsWhole(Field field) => "bBsuIil".Contains(field.Type, StringComparison.Ordinal);
 

@@ -58,7 +58,7 @@ internal sealed class ModelRecipients(ModelEngine engine)
             QueueRole.Session => MayRead(queue, routingKey) && (knowsFilters
                 ? engine.Filters.Of(queue).Any(each => !each.Filter.IsShared
                     && ModelRetained.Matches($"{each.Filter.Text}", topic)
-                    && keys.Any(key => ModelPatterns.Matches(each.Binding, ExchangeType.Topic, key, headers: default))
+                    && keys.Any(key => ModelPatterns.Matches(each.Binding, ExchangeType.Topic, key, default, engine.Features))
                     && !(each.Filter.NoLocal && queue == publisher) && Takes(queue, each.Filter.Qos, isTransient))
                 : Takes(queue, qos: 2, isTransient)),
             QueueRole.SharedSubscription => ModelRetained.Matches($"{queue.Name}".Split('/', 2)[1], topic)
