@@ -61,7 +61,7 @@ public record MessageRequest
     [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? ClusterId { get; init; }
 
-    /// <summary>The group of the message, for a queue with maxPerGroup. It becomes the header x-group-id.</summary>
+    /// <summary>The messages of one group are received in order. The group becomes the header x-group-id.</summary>
     [MaxBytes(FieldBounds.MaxTextBytes)]
     public string? Group { get; init; }
 

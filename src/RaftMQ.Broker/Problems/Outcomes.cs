@@ -190,8 +190,14 @@ public static class Outcomes
         Refusal.IdleOption when reply.Setting == QueueSetting.DeduplicationWindowMs => Problem.Of(
             Reason.BadValue, "the message has a deduplication id, but none of its queues remembers ids",
             "set deduplicationWindowMs (raftmq queue set QUEUE --deduplication-window 10m), or leave the id out"),
+        Refusal.IdleOption when reply.Setting == QueueSetting.MaxPerGroup => Problem.Of(
+            Reason.BadValue, "the message has a group, but none of its queues keeps groups in order",
+            "set maxPerGroup (raftmq queue set QUEUE --max-per-group 1), or leave the group out"),
+        Refusal.IdleOption when reply.Setting == QueueSetting.MaxPriority => Problem.Of(
+            Reason.BadValue, "the message has a priority, but none of its queues has priorities",
+            "set maxPriority (raftmq queue set QUEUE --max-priority 9), or leave the priority out"),
         Refusal.IdleOption => Problem.Of(
-            Reason.BadValue, "a message in a stream has no delay, priority, key or time to live of its own",
+            Reason.BadValue, "a message in a stream, or a direct reply, has no delay, priority, key or time to live of its own",
             "leave them out, or publish to a classic or quorum queue"),
         _ => new Problem(Reason.Internal),
     };

@@ -48,7 +48,7 @@ internal static class RequestFields
         Field.Number("priority", "Messages with a higher priority are received first. [default: 0]"),
         Field.Number("delayMs", "Delay before delivery. [default: 0]"),
         Field.Number("timeToLiveMs", "The message expires after this time. [default: the queue's time to live]"),
-        Field.Text("group", "The group of the message, in a queue with --max-per-group.", "NAME"),
+        Field.Text("group", "The messages of one group are received in order.", "NAME"),
         Field.Text("deduplicationId", "Store only one message with this id.", "ID"),
         Field.Text("replaceKey", "Replace your waiting messages with this key. `raftmq cancel` removes the message.", "KEY"),
         Field.Number("deliveryMode", "The delivery mode that AMQP consumers see, 1 or 2. Both are stored on disk."),

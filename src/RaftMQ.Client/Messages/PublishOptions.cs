@@ -9,10 +9,10 @@ public sealed record PublishOptions
     /// <summary>The message expires after this time.</summary>
     public TimeSpan? TimeToLive { get; init; }
 
-    /// <summary>Higher priorities come first, in a quorum queue or with <see cref="QueueOptions.MaxPriority"/>.</summary>
+    /// <summary>Higher priorities come first. A classic queue that was declared over AMQP needs a maximum priority.</summary>
     public byte? Priority { get; init; }
 
-    /// <summary>The group of the message, for a queue with <see cref="QueueOptions.MaxPerGroup"/>.</summary>
+    /// <summary>The messages of one group are received in order; see <see cref="QueueOptions.MaxPerGroup"/>.</summary>
     public string? Group { get; init; }
 
     /// <summary>A queue stores only one message with this id within its <see cref="QueueOptions.DeduplicationWindow"/>.</summary>

@@ -190,6 +190,11 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             throw Refused("group", "the group is empty", "name a group, or leave the field out");
         }
 
+        if (request.DeduplicationId == "")
+        {
+            throw Refused("deduplicationId", "the deduplicationId is empty", "use 1 to 255 bytes, or leave the field out");
+        }
+
         headers = WithKey(headers, request);
         headers = WithHeader(headers, MessageGroup.Header, "group", request.Group);
         headers = WithHeader(headers, DeduplicationHeaderName, "deduplicationId", request.DeduplicationId);

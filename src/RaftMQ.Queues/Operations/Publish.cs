@@ -62,8 +62,8 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     public bool MayBePartial { get; init; }
 
     /// <summary>
-    /// Whether to refuse a publish that RabbitMQ would accept without the wanted effect: a publish with options that a stream
-    /// ignores, or with a body that alone exceeds the byte limit of a queue.
+    /// Whether to refuse a publish that RabbitMQ would accept without the wanted effect: a publish with options that all its
+    /// queues ignore (<see cref="StrictOptions"/>), or with a body that alone exceeds the byte limit of a queue.
     /// </summary>
     public bool IsStrict { get; init; }
 

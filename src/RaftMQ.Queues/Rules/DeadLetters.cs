@@ -322,8 +322,9 @@ internal sealed class DeadLetters(
     private DeadLetterOutcome? ChooseTargetsOfDue(Message message, Origin origin, out long idBytes)
     {
         (int routed, idBytes) = (_targets.Count, 0);
+        bool isForAll = state.Features.ObeysStrictOptions;
         RequestResult ids = origin.PendingId.IsEmpty ? default
-            : deduplication.Check(_targets, KeyHash.Of(origin.PendingId.Bytes.Span), out _, out idBytes);
+            : deduplication.Check(_targets, KeyHash.Of(origin.PendingId.Bytes.Span), isForAll, out _, out idBytes);
         if (_targets.Count == 0)
         {
             return routed == 0 ? DeadLetterOutcome.Unroutable : DeadLetterOutcome.Duplicate;

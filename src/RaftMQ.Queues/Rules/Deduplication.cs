@@ -4,9 +4,11 @@ namespace RaftMQ.Queues.Rules;
 internal sealed class Deduplication(EngineState state, RequestScope scope)
 {
     /// <summary>Removes the queues that know the id from a list, and checks that the other queues may remember the id.</summary>
+    /// <param name="isForAll">Whether a queue that knows the id also keeps the message from the queues without a window. That is
+    /// wrong for a publish that a full queue can refuse alone, because its repetition may be meant for just that queue.</param>
     /// <param name="first">The result of the original publish, from the first queue that knows the id; or null.</param>
     /// <param name="memoryBytes">The memory that the other queues need for the id.</param>
-    public RequestResult Check(List<Queue> targets, KeyHash id, out KeyResult? first, out long memoryBytes)
+    public RequestResult Check(List<Queue> targets, KeyHash id, bool isForAll, out KeyResult? first, out long memoryBytes)
     {
         (first, memoryBytes) = (null, 0);
         (Queue? remembering, int newIds) = (null, 0);
@@ -31,6 +33,11 @@ internal sealed class Deduplication(EngineState state, RequestScope scope)
         }
 
         targets.RemoveRange(kept, targets.Count - kept);
+        if (isForAll && first is not null)
+        {
+            targets.RemoveAll(static queue => queue.Settings.DeduplicationWindowMs == 0 && queue.Role != QueueRole.Retained);
+        }
+
         return remembering is null ? default
             : KeyedRequests.WithRetry(state.Check(remembering.Host, Resource.DeduplicationIds, newIds), remembering.Ids, state);
     }

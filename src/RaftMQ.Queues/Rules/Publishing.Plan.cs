@@ -29,12 +29,15 @@ internal sealed partial class Publishing
     {
         _targets.Clear();
         replacements.Forget();
+        _options.Forget();
         _session = null;
         _subscriptions = null;
     }
 
     /// <summary>Finds the queues that get the message, without checking their space.</summary>
-    public RequestResult Plan(in Publish publish)
+    /// <param name="isAccepted">Whether the transaction of the message was checked. An earlier message of the transaction may
+    /// have switched groups on since then, which must not make this message invalid.</param>
+    public RequestResult Plan(in Publish publish, bool isAccepted = false)
     {
         ForgetTargets();
         (_first, _reply, _full, _delayed) = (null, null, default, null);
@@ -66,7 +69,7 @@ internal sealed partial class Publishing
         }
 
         return Route(publish, out bool hasRoute) is { IsRefused: true } refused ? refused
-            : CheckRoute(publish, hasRoute);
+            : CheckRoute(publish, hasRoute, isAccepted);
     }
 
     private static bool SkipsTransient(Queue queue) => queue is { Traits.KeepsTransientWithoutOwner: false, Owner: 0 };
@@ -139,9 +142,10 @@ internal sealed partial class Publishing
         _subscriptions = route.Subscriptions;
     }
 
-    private RequestResult CheckRoute(in Publish publish, bool hasRoute)
+    private RequestResult CheckRoute(in Publish publish, bool hasRoute, bool isAccepted)
     {
-        bool isGroupValid = TryReadGroup(publish.Content);
+        RequestResult idle = PlanOptions(publish);
+        bool isGroupValid = TryReadGroup(publish.Content) || isAccepted;
         if (state.CheckWork(Steps + (_targets.Count * Work.Queue)) is { IsRefused: true } tooMuch)
         {
             return tooMuch;
@@ -157,7 +161,7 @@ internal sealed partial class Publishing
             && state.Runs.FindNode(reply.Node) is { HasEnded: false })
         {
             _reply = reply;
-            return default;
+            return CheckReply(publish);
         }
 
         if (!hasRoute && publish.MustRoute)
@@ -170,21 +174,63 @@ internal sealed partial class Publishing
             return new RequestResult { Refusal = Refusal.InvalidGroup };
         }
 
-        if (publish.Id.IsEmpty)
+        if (idle.IsRefused || publish.Id.IsEmpty)
+        {
+            return idle;
+        }
+
+        return publish.IsStrict && state.Features.RefusesIdleIds && IsIdIdle(publish)
+            ? StrictOptions.Idle(QueueSetting.DeduplicationWindowMs)
+            : CheckId(publish);
+    }
+
+    private bool HasStrictOptions(in Publish publish) => publish.IsStrict && state.Features.ObeysStrictOptions;
+
+    private RequestResult PlanOptions(in Publish publish)
+    {
+        if (!HasStrictOptions(publish))
         {
             return default;
         }
 
-        return publish.IsStrict && state.Features.RefusesIdleIds && IsIdIdle(publish)
-            ? new RequestResult { Refusal = Refusal.IdleOption, Setting = QueueSetting.DeduplicationWindowMs }
-            : CheckId(publish);
+        scope.Work += publish.Content.Properties.Length / Work.HeaderBytesPerStep;
+        bool hasGroup = MessageGroup.HeaderOf(publish.Content) is not null;
+        if (!hasGroup && publish is { Priority: null or 0, TimeToLiveMs: null })
+        {
+            return default;
+        }
+
+        RequestResult idle = _options.Plan(publish, hasGroup, FinalQueuesOf(publish));
+        Steps += _options.Steps;
+        MemoryBytes += _options.MemoryBytes;
+        return idle;
+    }
+
+    /// <summary>A direct reply is sent at once, and no queue remembers its id.</summary>
+    private RequestResult CheckReply(in Publish publish)
+    {
+        if (!HasStrictOptions(publish))
+        {
+            return default;
+        }
+
+        if (DelayMsOf(publish) > 0)
+        {
+            return StrictOptions.Idle(QueueSetting.None);
+        }
+
+        return publish.Id.IsEmpty ? default : StrictOptions.Idle(QueueSetting.DeduplicationWindowMs);
     }
 
     /// <summary>
     /// Whether the message reaches queues, now or after the delay of an exchange, and none of them would remember its id. One
     /// such queue is enough, so that a new binding of another team cannot stop the publisher.
     /// </summary>
-    private bool IsIdIdle(in Publish publish)
+    private bool IsIdIdle(in Publish publish) => FinalQueuesOf(publish) is { Count: > 0 } queues
+        && queues.TrueForAll(static queue => queue.Settings.DeduplicationWindowMs == 0);
+
+    /// <summary>The queues that the planned message reaches, now or after the delay of an exchange.</summary>
+    private List<Queue> FinalQueuesOf(in Publish publish)
     {
         List<Queue> queues = _targets;
         if (_targets.Exists(static queue => queue.IsDelayQueue))
@@ -196,7 +242,7 @@ internal sealed partial class Publishing
             scope.Work += router.Find(envelope, queues).Steps;
         }
 
-        return queues.Count > 0 && queues.TrueForAll(static queue => queue.Settings.DeduplicationWindowMs == 0);
+        return queues;
     }
 
     /// <summary>
@@ -206,14 +252,14 @@ internal sealed partial class Publishing
     private bool TryReadGroup(in MessageContent content)
     {
         NoteIgnoredGroup(content);
-        (int queues, bool mustBeValid) = (0, false);
+        (int queues, bool mustBeValid) = (0, _options.NeedsGroup);
         foreach (Queue queue in _targets)
         {
             queues += queue.StoresGroups ? 1 : 0;
             mustBeValid |= queue.Settings.MaxPerGroup > 0;
         }
 
-        if (queues == 0)
+        if (queues == 0 && !_options.NeedsGroup)
         {
             return true;
         }
@@ -254,7 +300,7 @@ internal sealed partial class Publishing
     private RequestResult CheckId(in Publish publish)
     {
         _id = KeyHash.Of(publish.Id.Span);
-        RequestResult refused = deduplication.Check(_targets, _id, out _first, out long memoryBytes);
+        RequestResult refused = deduplication.Check(_targets, _id, HasStrictOptions(publish), out _first, out long memoryBytes);
         MemoryBytes += memoryBytes;
         return refused;
     }

@@ -7,6 +7,8 @@ internal sealed partial class Publishing(
     /// <summary>The queues that get the current message. This list is called the plan.</summary>
     private readonly List<Queue> _targets = [];
 
+    private readonly StrictOptions _options = new(state, scope);
+
     /// <inheritdoc cref="Route.Subscriptions"/>
     private Binding[]? _subscriptions;
 
@@ -200,6 +202,7 @@ internal sealed partial class Publishing(
             return new RequestResult { Published = new(firstId, QueueCount: 0), IsDuplicate = _first is not null };
         }
 
+        _options.Execute();
         AddCopies(publish);
         return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
     }

@@ -43,7 +43,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         foreach (Publish publish in transaction.Publishes)
         {
             // Plan again: an earlier publish of the transaction may have had the same deduplication id.
-            publishing.Plan(publish);
+            publishing.Plan(publish, isAccepted: true);
             scope.Results.AddPublished(publishing.Store(publish));
         }
     }

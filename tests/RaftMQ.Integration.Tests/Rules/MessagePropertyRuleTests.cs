@@ -135,8 +135,12 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
         (ready[0].Body != "earlier").ShouldBe(message.ContainsKey("priority"), "priority");
         PeekedMessageResponse stored = ready.First(each => each.Body != "earlier");
         (stored.ExpiresMs - stored.PublishedMs).ShouldBe((long?)message["timeToLiveMs"], "time to live");
-        (await _channel.MessageCountAsync($"{exchange}-cc")).ShouldBe(message["headers"]?["CC"] is null ? 0u : 2u, "CC");
-        (await _channel.MessageCountAsync($"{exchange}-bcc")).ShouldBe(message["headers"]?["BCC"] is null ? 0u : 2u, "BCC");
+
+        // Only /v1 keeps a duplicate from the queues without a window.
+        bool isOfRabbitMq = publisher is PublishingApi.Amqp or PublishingApi.AmqpTransaction or PublishingApi.Management;
+        uint copies = isRepeated || isOfRabbitMq ? 2u : 1u;
+        (await _channel.MessageCountAsync($"{exchange}-cc")).ShouldBe(message["headers"]?["CC"] is null ? 0u : copies, "CC");
+        (await _channel.MessageCountAsync($"{exchange}-bcc")).ShouldBe(message["headers"]?["BCC"] is null ? 0u : copies, "BCC");
     });
 
     [Fact]

@@ -30,11 +30,12 @@ internal sealed class PublishModel(int limit)
     public string[] RouteOf(Publish publish) => [.. publish.IsByName ? publish.Queues.Take(1) : publish.Queues.Except(Unbound)];
 
     /// <param name="mayBePartial">Whether the other queues get a message that "short" refuses, as with AMQP's confirms.</param>
-    public PublishResult Publish(Publish publish, bool mayBePartial)
+    /// <param name="isStrict">Whether a known id keeps the message from all queues, as over <c>/v1</c>.</param>
+    public PublishResult Publish(Publish publish, bool mayBePartial, bool isStrict = false)
     {
         string[] routed = RouteOf(publish);
-        bool isKnown = publish.DeduplicationId is { } id && _deduplicationIds.Contains(id);
-        string[] targets = [.. routed.Where(queue => !(queue == "unique" && isKnown))];
+        bool isKnown = publish.DeduplicationId is { } id && _deduplicationIds.Contains(id) && routed.Contains("unique");
+        string[] targets = [.. routed.Where(queue => !(isKnown && (isStrict || queue == "unique")))];
         string[] full = [.. targets.Where(queue => queue is "short" or "strict" && _bodies[queue].Count >= limit)];
         if (targets.Length == 0)
         {
@@ -51,11 +52,12 @@ internal sealed class PublishModel(int limit)
 
     /// <summary>Stores all messages of a transaction, or none if the result of a message fails the transaction.</summary>
     /// <param name="failsLater">Whether the transaction fails for a reason that the model does not know.</param>
-    public PublishResult[] Commit(Publish[] publishes, Func<Publish, PublishResult, bool> fails, bool failsLater)
+    public PublishResult[] Commit(
+        Publish[] publishes, Func<Publish, PublishResult, bool> fails, bool failsLater, bool isStrict = false)
     {
         var bodiesBefore = _bodies.ToDictionary(queue => queue.Key, queue => queue.Value.ToList());
         HashSet<string> idsBefore = [.. _deduplicationIds];
-        PublishResult[] results = [.. publishes.Select(publish => Publish(publish, mayBePartial: false))];
+        PublishResult[] results = [.. publishes.Select(publish => Publish(publish, mayBePartial: false, isStrict))];
         if (failsLater || publishes.Zip(results, fails).Contains(true))
         {
             _bodies = bodiesBefore;

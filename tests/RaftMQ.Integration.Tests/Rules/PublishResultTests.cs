@@ -145,7 +145,7 @@ public sealed class PublishResultTests
         private async Task SendListAsync(string target, Batch batch, Publish[] publishes)
         {
             publishes = Array.ConvertAll(publishes, WithoutIdleId);
-            PublishResult[] expected = [.. publishes.Select(publish => model.Publish(publish, mayBePartial: false))];
+            PublishResult[] expected = [.. publishes.Select(publish => model.Publish(publish, mayBePartial: false, isStrict: true))];
             string?[] errors = [.. publishes.Zip(expected, ErrorCodeOf)];
 
             Reply reply = await PostAsync(
@@ -167,8 +167,8 @@ public sealed class PublishResultTests
             publishes = Array.ConvertAll(publishes, WithoutIdleId);
             await host.PostAsync("/v1/queues/input/messages", new { body = "job" });
             string[] receipts = (await host.PostAsync("/v1/queues/input/receive")).Items("messages").Texts("receipt");
-            PublishResult[] expected =
-                model.Commit(publishes, (each, result) => ErrorCodeOf(each, result) is not null, batch.EndsAtDeletedExchange);
+            PublishResult[] expected = model.Commit(
+                publishes, (each, result) => ErrorCodeOf(each, result) is not null, batch.EndsAtDeletedExchange, isStrict: true);
             string? error = publishes.Zip(expected, ErrorCodeOf).FirstOrDefault(code => code is not null)
                 ?? (batch.EndsAtDeletedExchange ? "no-such-exchange" : null);
             object[] last = batch.EndsAtDeletedExchange ? [new { exchange = "deleted", body = "lost" }] : [];

@@ -54,6 +54,7 @@ internal sealed class Reached
         .. Enum.GetValues<ExchangeType>().Select(type => $"through {type}"),
         .. ResourceRow.OfEngine.SelectMany(row => (string[])[$"{row.Resource} VirtualHost", $"{row.Resource} Cluster"]),
         "Bytes VirtualHostShare", "Messages VirtualHostShare",
+        "switches a setting on for a publish",
         "leaves remains", "DeleteVirtualHost deletes", "DeleteVirtualHost ends a virtual host", "AdvanceTime ends a virtual host",
         "QueueFull MaxMessages", "QueueFull MaxBytes", "MessageTooLarge MaxBytes",
         "PurgeQueue continued", "RedriveQueue continued", "to source continued", "returned to its source",

@@ -130,7 +130,7 @@ internal sealed class ModelDelays(ModelEngine engine)
         bool isWill = message.Origin!.Key.User == ulong.MaxValue;
         ModelOrigin origin = isWill ? message.Origin with { Key = default, IsTransient = false } : message.Origin;
         var publish = new Publish(default) { Id = origin.PendingId.Bytes, VirtualHost = from.Name.VirtualHost };
-        ModelQueue[] open = [.. routed.Where(to => engine.Publishing.FindId(to, publish) is null)];
+        ModelQueue[] open = engine.Publishing.WithoutDuplicates(routed, publish with { IsStrict = true });
         ModelQueue[] full = [.. open.Where(to => ModelPublishing.CheckSpace(to, message, []).Refusal != Refusal.None)];
         ModelQueue[] owed = [.. full.Where(to => !ModelPublishing.DeadLettersRefused(to))];
         if (open.Length == 0 || (origin.RetryTarget != 0 && owed.Length > 0))

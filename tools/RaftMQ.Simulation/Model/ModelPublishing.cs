@@ -53,7 +53,8 @@ internal sealed class ModelPublishing(ModelEngine engine)
         ModelExchange? exchange = engine.Exchanges.Find(publish.VirtualHost, exchangeName);
         bool hasRoute = Route(publish).Length > 0 || (publish.Cancels && OtherRoute(publish).Length > 0);
         ModelQueue[] all = Targets(publish);
-        ModelQueue[] queues = [.. all.Where(queue => FindId(queue, publish) is null)];
+        ModelQueue[] queues = WithoutDuplicates(all, publish);
+        ModelQueue[] reached = Reached(publish);
         int newIds = queues.Count(queue => Deduplicates(queue, publish));
         (Refusal refusal, long limit) =
             publish.Content.Body.Length > engine.Limits.MaxMessageBytes ? (Refusal.MessageTooLarge, engine.Limits.MaxMessageBytes)
@@ -62,7 +63,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
             : publish.Retains && !engine.Retained.MayRetain(publish.VirtualHost) ? (Refusal.QueueExists, 0)
             : exchange?.Settings.IsInternal == true ? (Refusal.InternalExchange, 0)
             : !hasRoute && publish.MustRoute ? (Refusal.NoRoute, 0)
-            : all.Any(queue => queue.Settings.MaxPerGroup > 0)
+            : (all.Any(queue => queue.Settings.MaxPerGroup > 0) || (IsStrict(publish) && reached.Length > 0))
                 && GroupHeaderOf(publish) is not (null or { Type: 'S' or 'x', Value.Length: >= 1 and <= 255 })
                 ? (Refusal.InvalidGroup, 0)
             : (Refusal.None, 0L);
@@ -72,7 +73,11 @@ internal sealed class ModelPublishing(ModelEngine engine)
             return new RequestResult { Refusal = refusal, Limit = limit, FullQueue = inTheWay };
         }
 
-        ModelQueue[] reached = all.Any(queue => queue.Name.IsOfExchange) ? Route(publish, delayMs: 0) : all;
+        if (IdleOptionOf(publish, reached) is { } missing)
+        {
+            return new RequestResult { Refusal = Refusal.IdleOption, Setting = missing };
+        }
+
         if (engine.Features.RefusesIdleIds && publish is { IsStrict: true, Id.IsEmpty: false } && reached.Length > 0
             && !reached.Any(queue => Deduplicates(queue, publish)))
         {
@@ -111,6 +116,63 @@ internal sealed class ModelPublishing(ModelEngine engine)
         return space;
     }
 
+    /// <summary>The queues that do not take a message for a duplicate.</summary>
+    public ModelQueue[] WithoutDuplicates(ModelQueue[] queues, Publish publish)
+    {
+        bool isKnown = IsStrict(publish) && queues.Any(queue => FindId(queue, publish) is not null);
+        return [.. queues.Where(queue => Deduplicates(queue, publish) ? FindId(queue, publish) is null
+            : !isKnown || queue.Role == QueueRole.Retained)];
+    }
+
+    private bool IsStrict(Publish publish) => publish.IsStrict && engine.Features.ObeysStrictOptions;
+
+    /// <summary>The queues that a message reaches, now or after the delay of an exchange.</summary>
+    private ModelQueue[] Reached(Publish publish) =>
+        Targets(publish) is var all && all.Any(queue => queue.Name.IsOfExchange) ? Route(publish, delayMs: 0) : all;
+
+    /// <summary>The settings without which a queue ignores the options of a strict publish.</summary>
+    private QueueSetting[] NeededSettings(Publish publish) => !IsStrict(publish) ? [] :
+    [
+        .. GroupHeaderOf(publish) is null ? [] : (QueueSetting[])[QueueSetting.MaxPerGroup],
+        .. publish.Priority > 0 ? (QueueSetting[])[QueueSetting.MaxPriority] : [],
+    ];
+
+    private QueueSetting? IdleOptionOf(Publish publish, ModelQueue[] reached)
+    {
+        QueueSetting[] needed = NeededSettings(publish);
+        if (!IsStrict(publish) || reached.Length == 0 || (needed.Length == 0 && publish.TimeToLiveMs is null))
+        {
+            return null;
+        }
+
+        bool isIdleInStream = publish.Priority > 0 || publish.TimeToLiveMs is not null;
+        return isIdleInStream && reached.All(queue => queue.Settings.IsStream) ? QueueSetting.None
+            : needed.Where(setting => !reached.Any(queue => Obeys(queue, setting) || SwitchesOn(queue, setting)))
+                .Cast<QueueSetting?>().FirstOrDefault();
+    }
+
+    private static bool Obeys(ModelQueue queue, QueueSetting setting) => queue.Settings[setting] > 0
+        || (setting, queue.Settings.Type) is (QueueSetting.MaxPriority, QueueType.Quorum)
+            or (QueueSetting.MaxPerGroup, QueueType.Stream);
+
+    private bool SwitchesOn(ModelQueue queue, QueueSetting setting) => !Obeys(queue, setting)
+        && queue is { Role: QueueRole.Ordinary, Settings.IsStream: false, Layers.Declaration.HasPresets: true }
+        && new EffectiveSettings(engine.Policies.LayersOf(queue)).OriginOf(setting) == SettingOrigin.Default;
+
+    private void SwitchOn(Publish publish, ModelQueue[] reached)
+    {
+        foreach (QueueSetting setting in NeededSettings(publish))
+        {
+            foreach (ModelQueue queue in reached.Where(queue => SwitchesOn(queue, setting)))
+            {
+                engine.Record("switches a setting on for a publish");
+                int value = setting == QueueSetting.MaxPerGroup ? 1 : 255;
+                queue.Layers = queue.Layers.With(new SettingChanges().Set(setting, value));
+                engine.MarkChanged(queue);
+            }
+        }
+    }
+
     /// <summary>Stores a message in each target queue in which the message is not a duplicate.</summary>
     public RequestResult Store(Publish publish)
     {
@@ -128,7 +190,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
 
         if (publish.Retains)
         {
-            ModelQueue[] targets = [.. Targets(publish).Where(queue => GetsCopy(queue, publish))];
+            ModelQueue[] targets = [.. WithoutDuplicates(Targets(publish), publish).Where(queue => GetsCopy(queue, publish))];
             engine.Retained.CopyBeforeReplacement(publish.VirtualHost, new(publish.Content.RoutingKey), targets);
             engine.Retained.Remove(publish.VirtualHost, new(publish.Content.RoutingKey));
         }
@@ -145,10 +207,11 @@ internal sealed class ModelPublishing(ModelEngine engine)
     private RequestResult StoreNew(Publish publish, MessageId id)
     {
         ModelQueue[] all = Targets(publish);
-        ModelQueue[] queues = [.. all.Where(queue => FindId(queue, publish) is null)];
+        ModelQueue[] queues = WithoutDuplicates(all, publish);
         if (queues.Length == 0 && all.Length > 0)
         {
-            return new RequestResult { IsDuplicate = true, Published = FindId(all[0], publish)!.Result.Published };
+            ModelKey first = all.Select(queue => FindId(queue, publish)).First(known => known is not null)!;
+            return new RequestResult { IsDuplicate = true, Published = first.Result.Published };
         }
 
         if (queues.Length < all.Length)
@@ -164,12 +227,14 @@ internal sealed class ModelPublishing(ModelEngine engine)
         bool isRepeat = OtherRoute(publish).Any(queue => FindId(queue, publish) is not null);
         queues.Concat(OtherRoute(publish)).Where(queue => queue.Role != QueueRole.Retained && !isRepeat).ToList()
             .ForEach(queue => queue.RemoveFoundBy(publish.Key));
+        SwitchOn(publish, queues.Length > 0 ? Reached(publish) : []);
+        ulong? group = GroupHeaderOf(publish) is { Type: 'S' or 'x', Value.Length: >= 1 and <= 255 } valid
+            ? MessageGroup.IdOf(valid.Value) : null;
+        ulong groupOfKey = GroupHeaderOf(publish) is null ? MessageGroup.IdOf(publish.Content.RoutingKey) : 0;
         foreach (ModelQueue queue in queues)
         {
             if (queue.Name.IsOfExchange)
             {
-                ulong? group = GroupHeaderOf(publish) is { Type: 'S' or 'x', Value.Length: >= 1 and <= 255 } valid
-                    ? MessageGroup.IdOf(valid.Value) : null;
                 engine.Delays.Hold(
                     queue, message with { Group = group, IsShared = queues.Length > 1 }, DelayMsOf(publish), new(publish.Id));
                 continue;
@@ -178,9 +243,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
             Remember(queue, full.Contains(queue) ? default : publish, id);
             queue.Add(message with
             {
-                Group = GroupHeaderOf(publish) is { } header ? MessageGroup.IdOf(header.Value)
-                    : queue.Settings.GroupByRoutingKey ? MessageGroup.IdOf(publish.Content.RoutingKey)
-                    : null,
+                Group = group ?? (queue.Settings.GroupByRoutingKey ? groupOfKey : null),
                 IsShared = queues.Length > 1,
                 Holder = full.Contains(queue) ? Holder.DeadLetter : message.Holder,
             });
@@ -301,9 +364,8 @@ internal sealed class ModelPublishing(ModelEngine engine)
     public static bool IsPersistent(Publish publish) =>
         MessageProperties.TryRead(publish.Content.Properties, out MessageProperties properties) && properties.DeliveryMode == 2;
 
-    private bool GetsCopy(ModelQueue queue, Publish publish) => FindId(queue, publish) is null && (!publish.MayBePartial
-        || DeadLettersRefused(queue)
-        || !CheckSpace(queue, MessageOf(publish), [.. Replaced([queue], publish)], publish.IsStrict).IsRefused);
+    private bool GetsCopy(ModelQueue queue, Publish publish) => !publish.MayBePartial || DeadLettersRefused(queue)
+        || !CheckSpace(queue, MessageOf(publish), [.. Replaced([queue], publish)], publish.IsStrict).IsRefused;
 
     private ModelQueue[] Route(Publish publish) => publish.GoesToTrash ? [] : Route(publish, DelayMsOf(publish));
 

@@ -159,6 +159,20 @@ public sealed class OverrideTests
         (await service.Get(Jobs)).Json.GetProperty("published").GetInt32().ShouldBe(0);
     }
 
+    [Theory]
+    [InlineData("""{"body":"m","group":"anna"}""", "--max-per-group")]
+    [InlineData("""{"body":"m","priority":1}""", "--max-priority")]
+    [InlineData("""{"body":"m","deduplicationId":""}""", "deduplicationId is empty")]
+    public async Task A_queue_of_AMQP_refuses_an_option_that_it_would_ignore(string message, string advice)
+    {
+        await using Service service = await StartAsync();
+        await service.Put(Declared, "{}");
+
+        Reply refused = await service.Post(Jobs + "/messages", message);
+
+        refused.ShouldBeProblem(Reason.BadValue, advice);
+    }
+
     [Fact]
     public async Task The_diagnosis_names_what_the_management_API_has_accepted_without_effect()
     {
@@ -181,9 +195,9 @@ public sealed class OverrideTests
         await using Service service = await StartAsync();
         await service.Put(Jobs);
 
-        await service.Post(Jobs + "/messages", """{"body":"m","headers":{"topic":"x-group-id"}}""");
+        await PublishAsRabbitMqAsync(service, """{"headers":{"topic":"x-group-id"}}""");
         (await service.Get(Jobs + "?diagnose=true")).Body.ShouldNotContain(Named);
-        await service.Post(Jobs + "/messages", """{"body":"m","headers":{"x-group-id":"order-7"}}""");
+        await PublishAsRabbitMqAsync(service, """{"headers":{"x-group-id":"order-7"}}""");
         (await service.Get(Jobs + "?diagnose=true")).Body.ShouldContain(Named);
         await service.Patch(Jobs, """{"maxPerGroup":1}""");
         (await service.Get(Jobs + "?diagnose=true")).Body.ShouldNotContain(Named);
@@ -196,9 +210,9 @@ public sealed class OverrideTests
         await using Service service = await StartAsync();
         await service.Put(Jobs);
 
-        await service.Post(Jobs + "/messages", """{"body":"m","priority":0}""");
+        await PublishAsRabbitMqAsync(service, """{"priority":0}""");
         (await service.Get(Jobs + "?diagnose=true")).Body.ShouldNotContain(Named);
-        await service.Post(Jobs + "/messages", """{"body":"m","priority":1}""");
+        await PublishAsRabbitMqAsync(service, """{"priority":1}""");
         (await service.Get(Jobs + "?diagnose=true")).Body.ShouldContain(Named);
         await service.Patch(Jobs, """{"maxPriority":5}""");
         (await service.Get(Jobs + "?diagnose=true")).Body.ShouldNotContain(Named);
@@ -259,4 +273,7 @@ public sealed class OverrideTests
             (await service.Post(Jobs + "/messages", $$"""{"body":"{{body}}"}""")).Status.ShouldBe(200);
         }
     }
+
+    private static Task<Reply> PublishAsRabbitMqAsync(Service service, string properties) => service.Post(
+        "/api/exchanges/%2F/amq.default/publish", $$"""{"properties":{{properties}},"routing_key":"jobs","payload":"m"}""");
 }
