@@ -43,6 +43,7 @@ public sealed partial class MessageBroker
         ExpiringCredentials = new ExpiringCredentials(Accounts, Clock);
         _logins = new Logins(options, Accounts, Passwords, Clock);
         _outdatedHashes = new OutdatedHashes(this);
+        SessionEviction = new SessionEviction(this);
     }
 
     public AccessOptions Options { get; }
@@ -112,6 +113,8 @@ public sealed partial class MessageBroker
     internal Compactions Compactions { get; }
 
     internal SessionIds SessionIds { get; } = new();
+
+    internal SessionEviction SessionEviction { get; }
 
     internal KnownAccounts Accounts { get; }
 

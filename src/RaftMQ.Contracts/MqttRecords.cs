@@ -3,7 +3,7 @@ namespace RaftMQ.Contracts;
 /// <summary>The session of an MQTT client. Its backlog is the messages of its queue.</summary>
 /// <param name="ClientId">The id that the client has sent in CONNECT, or that the node has assigned.</param>
 /// <param name="Online">Whether the client is connected.</param>
-/// <param name="ExpiryMs">How long the session outlives a connection.</param>
+/// <param name="ExpiryMs">How long the session outlives a connection; 315359999999 if it does not expire.</param>
 public sealed record MqttSessionResponse(string ClientId, bool Online, long ExpiryMs)
 {
     /// <summary>When the last connection has ended, in milliseconds since 1970. Missing while the client is online.</summary>

@@ -32,7 +32,7 @@ public sealed record MqttOptions : ConnectionOptions
     public long? MaxSessionExpiryMs { get; init; }
 
     /// <summary>How long a persistent session of MQTT 3 stays. Its client cannot ask for an expiry.</summary>
-    public long Mqtt3SessionExpiryMs => MaxSessionExpiryMs ?? 24 * 60 * 60 * 1_000;
+    public long Mqtt3SessionExpiryMs => MaxSessionExpiryMs ?? MqttQueues.OpenEndedMs;
 
     /// <summary>
     /// The number of waiting messages at which a session drops its oldest, whatever their QoS. With 0, only

@@ -19,6 +19,17 @@ public sealed partial class QueueEngine
     public SessionInfo? FindSession(QueueName name) =>
         _state.Queues.Find(name) is { Role: QueueRole.Session } queue ? SessionInfo.Of(queue) : null;
 
+    /// <summary>
+    /// The dormant session that should end because a virtual host lacks a resource; null for none. For messages, bytes and memory,
+    /// it is the largest one, and otherwise the one that is offline longest. Visits all queues.
+    /// </summary>
+    /// <param name="isForDevice">Whether another session or its subscription needs the resource.</param>
+    /// <param name="nowMs">The current log time.</param>
+    public QueueName? FindSessionToEvict(uint virtualHost, Resource resource, bool isForDevice, long nowMs) =>
+        Features.HasOpenEndedSessions && NextSessionEndMs < long.MaxValue && _state.VirtualHosts.Find(virtualHost) is { } host
+            ? DormantSessions.FindVictim(_state, host, resource, isForDevice, nowMs)?.Name
+            : null;
+
     public ScanState ScanStateOf(QueueName session) => RetainedCopies.StateOf(_state.Queues.Find(session));
 
     /// <summary>

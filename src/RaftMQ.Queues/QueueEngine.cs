@@ -32,6 +32,7 @@ public sealed partial class QueueEngine
         {
             Invariant.Require(LastIndex == 0 || value.Version >= Features.Version, "the cluster version never falls");
             bool hasNewDefaults = value.KeepsSessionMessages && !Features.KeepsSessionMessages;
+            bool opensSessions = value.HasOpenEndedSessions && !Features.HasOpenEndedSessions;
             if (value != Features)
             {
                 // A cached route has the steps that the former version has counted.
@@ -43,6 +44,11 @@ public sealed partial class QueueEngine
             {
                 VersionRaise.RenewDefaults(_state);
                 Packing.Reindex(_state);
+            }
+
+            if (opensSessions)
+            {
+                VersionRaise.OpenSessions(_state);
             }
         }
     }

@@ -29,8 +29,15 @@ public sealed class MessageSession(BrokerSession session)
     /// <exception cref="ProblemException">The client may not publish one of the messages. Then none is published.</exception>
     public async Task<PublishResult[]> PublishAsync(IReadOnlyList<NewMessage> messages, string? key = null)
     {
-        List<PublishList> lists = await CheckAndPackAsync(messages, key, session.Connection.Id);
-        OperationResult[] results = await Task.WhenAll(await SubmitInOrderAsync(lists, session.Aborted));
+        List<PublishList> lists;
+        OperationResult[] results;
+        do
+        {
+            lists = await CheckAndPackAsync(messages, key, session.Connection.Id);
+            results = await Task.WhenAll(await SubmitInOrderAsync(lists, session.Aborted));
+        }
+        while (AllLackSpace(lists, results) && await session.TryMakeRoomAsync(lists[0].Request, results[0].OfPublish(0)));
+
         var published = new PublishResult[messages.Count];
         for (int list = 0, next = 0; list < lists.Count; list++)
         {
@@ -44,6 +51,22 @@ public sealed class MessageSession(BrokerSession session)
 
         session.LastIndex = results.Max(result => result.Index);
         return published;
+    }
+
+    private static bool AllLackSpace(List<PublishList> lists, OperationResult[] results)
+    {
+        for (int list = 0; list < lists.Count; list++)
+        {
+            for (int i = 0; i < lists[list].Request.ListCount; i++)
+            {
+                if (!results[list].OfPublish(i).Reply.LacksSpace)
+                {
+                    return false;
+                }
+            }
+        }
+
+        return lists.Count > 0;
     }
 
     /// <summary>Like <see cref="PublishAsync"/>, but returns before the commit. The client never learns of a refusal.</summary>

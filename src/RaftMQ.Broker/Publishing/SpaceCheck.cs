@@ -17,6 +17,9 @@ internal sealed class SpaceCheck(ConnectedSession session, long[] sizes, HeldAcc
     /// <summary>By how many the messages may outnumber their acknowledgements, if they are larger than those inputs.</summary>
     public int MaxUnpaid { get; init; } = int.MaxValue;
 
+    /// <summary>The resource of the engine that <see cref="Run"/> has last found lacking.</summary>
+    public Resource Lacking { get; private set; }
+
     /// <summary>Whether only all messages together may be stored.</summary>
     private bool IsAtomic { get; init; }
 
@@ -40,6 +43,7 @@ internal sealed class SpaceCheck(ConnectedSession session, long[] sizes, HeldAcc
     /// <param name="maxMessages">A retry has more messages only if fewer would have no space.</param>
     public Retry Run(QueueEngine state, int maxMessages)
     {
+        Lacking = Resource.None;
         if (state.VirtualHosts().Find(_host) is not { IsDeleted: false })
         {
             return new Retry(maxMessages);
@@ -110,6 +114,7 @@ internal sealed class SpaceCheck(ConnectedSession session, long[] sizes, HeldAcc
         {
             if (PublishPause.ShortageOf(RequestOutcome.Replied, state.Check(_host, resource, amount, usesHeadroom)) is { } lacked)
             {
+                Lacking = resource;
                 return lacked;
             }
         }

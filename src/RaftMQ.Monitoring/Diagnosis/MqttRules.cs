@@ -83,7 +83,8 @@ internal static class MqttRules
         }
 
         long offlineMs = Math.Max(0, q.NowMs - q.Queue.UsedAtMs);
-        return $"the client has been offline for {Sentences.Duration(offlineMs)}; {waiting}, and the session expires in "
-            + Sentences.Duration(Math.Max(0, q.Settings.ExpiresUnusedMs - offlineMs));
+        string end = q.Settings.ExpiresUnusedMs == MqttQueues.OpenEndedMs ? "stays unless the broker needs its room"
+            : $"expires in {Sentences.Duration(Math.Max(0, q.Settings.ExpiresUnusedMs - offlineMs))}";
+        return $"the client has been offline for {Sentences.Duration(offlineMs)}; {waiting}, and the session {end}";
     }
 }

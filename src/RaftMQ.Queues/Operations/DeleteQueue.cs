@@ -21,6 +21,12 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
     /// </summary>
     public bool IsPermanent { get; init; }
 
+    /// <summary>
+    /// Whether the request is refused unless the queue is a dormant MQTT session (<see cref="MqttQueues.DormantAfterMs"/>). The
+    /// session then ends as if it had expired. Needs <see cref="ClusterFeatures.HasOpenEndedSessions"/>.
+    /// </summary>
+    public bool IfDormant { get; init; }
+
     public OperationKind Kind => OperationKind.DeleteQueue;
 
     static OperationTraits IOperation<DeleteQueue>.Traits =>
@@ -44,14 +50,14 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
         writer.Number(Session);
         writer.Flag(IfUnused);
         writer.Flag(IfEmpty);
-        writer.Flags(IgnoresDelivered, IsPermanent);
+        writer.Flags(IgnoresDelivered, IsPermanent, IfDormant);
     }
 
     static DeleteQueue IOperation<DeleteQueue>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
         var delete = new DeleteQueue(queue, reader.SmallNumber()) { IfUnused = reader.Flag(), IfEmpty = reader.Flag() };
-        (bool ignoresDelivered, bool isPermanent) = reader.Flags();
-        return delete with { IgnoresDelivered = ignoresDelivered, IsPermanent = isPermanent };
+        (bool ignoresDelivered, bool isPermanent, bool ifDormant) = reader.ThreeFlags();
+        return delete with { IgnoresDelivered = ignoresDelivered, IsPermanent = isPermanent, IfDormant = ifDormant };
     }
 }

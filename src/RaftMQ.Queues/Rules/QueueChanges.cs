@@ -135,7 +135,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         Queue queue = state.Queues.Find(delete.Queue)!;
         long messages = delete.IgnoresDelivered ? queue.Messages.Waiting : queue.Messages.Count;
         var result = new RequestResult { QueueDeleted = new(queue.Id, int.CreateSaturating(messages)) };
-        removal.Remove(queue, isPermanent: delete.IsPermanent);
+        removal.Remove(queue, delete.IfDormant ? EventCause.Unused : EventCause.None, delete.IsPermanent);
         return result;
     }
 
@@ -279,6 +279,10 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         Queue queue = state.Queues.Find(delete.Queue)!;
+        if (delete.IfDormant && !DormantSessions.IsDormant(queue, state.NowMs))
+        {
+            return new RequestResult { Refusal = Refusal.InUse };
+        }
 
         // A shared subscription has members as long as it has its queue.
         return new RequestResult

@@ -23,4 +23,24 @@ internal static class VersionRaise
             state.Queues.Reindex(queue);
         }
     }
+
+    /// <summary>
+    /// Makes the sessions with the former default expiry open-ended. Version 4 stored that default like a chosen expiry. If
+    /// somebody has chosen one day, that expiry returns with the client's next connection.
+    /// </summary>
+    public static void OpenSessions(EngineState state)
+    {
+        SettingChanges openEnded = new SettingChanges().Set(QueueSetting.ExpiresUnusedMs, MqttQueues.OpenEndedMs);
+        foreach (Queue queue in state.Queues.InOrder)
+        {
+            if (queue.Claim is not null && queue.Layers.Overrides.TryGet(QueueSetting.ExpiresUnusedMs, out long? expiryMs)
+                && expiryMs == MqttQueues.DormantAfterMs)
+            {
+                long usedAtMs = queue.UsedAtMs;
+                QueueTable.Change(queue, queue.Layers.With(openEnded), state);
+                queue.UsedAtMs = usedAtMs;
+                state.Queues.Reindex(queue);
+            }
+        }
+    }
 }

@@ -90,6 +90,7 @@ public readonly struct MigrationView
         // An ended consumer may still hold messages. Their return changes which messages count as sent.
         bool isConnected = _queue.Owner != 0 || _queue.Consumers.Count > 0;
         long leftMs = Math.Clamp(_queue.UnusedAtMs - nowMs, 1, EngineLimits.MaxDelayMs);
+        leftMs = _queue.Settings.ExpiresUnusedMs == MqttQueues.OpenEndedMs ? MqttQueues.OpenEndedMs : leftMs;
         var exported = new ExportedSession
         {
             User = _queue.OwningUser,

@@ -48,6 +48,18 @@ public static class MqttQueues
     /// <summary>The <see cref="ClaimQueue.MaxMessages"/> of a session without a length limit.</summary>
     public const long NoLimit = EngineLimits.Highest;
 
+    /// <summary>
+    /// The <see cref="ClaimQueue.ExpiryMs"/> of an <em>open-ended</em> session, for which nobody has chosen an expiry. A client of
+    /// MQTT 5 names whole seconds, so it cannot ask for this value. An older cluster takes it for ten years.
+    /// </summary>
+    public const long OpenEndedMs = EngineLimits.MaxDelayMs - 1;
+
+    /// <summary>
+    /// RabbitMQ's expiry for MQTT 3, and ours until cluster version 4. An open-ended session that is offline for this long is
+    /// <em>dormant</em>: it may be evicted when other clients need its room.
+    /// </summary>
+    public const long DormantAfterMs = 24 * 60 * 60 * 1_000;
+
     internal const string SharedPrefix = "mqtt-share-";
 
     // RabbitMQ's name, so that permissions and policies for its sessions go on working.

@@ -29,13 +29,14 @@ public sealed class MqttTests : MqttScene
     }
 
     [Fact]
-    public async Task An_advance_ends_an_offline_session_and_keeps_the_retained_messages()
+    public async Task An_advance_keeps_an_offline_session_and_the_retained_messages()
     {
         await FurnishAsync();
 
         await Broker.AdvanceTimeAsync(TimeSpan.FromHours(25));
 
-        Texts(await GetAsync("/v1/queues", "queues"), "queue").ShouldBe(["mqtt-retained", "mqtt-subscription-sensorqos1"]);
+        Texts(await GetAsync("/v1/queues", "queues"), "queue")
+            .ShouldBe(["mqtt-retained", "mqtt-share-workers/jobs/#", Lamp, "mqtt-subscription-sensorqos1"]);
         Texts(await GetAsync("/v1/retained", "messages"), "body").ShouldBe(["off", "21"]);
     }
 }

@@ -46,7 +46,7 @@ public sealed class MqttListTests : MqttScene
 
         $"{connection.GetProperty("mqtt")}".ShouldBe(
             """{"clientId":"sensor","version":"3.1.1","queue":"mqtt-subscription-sensorqos1","keepAliveSeconds":240,"""
-            + """ "cleanStart":false,"sessionExpiryMs":86400000,""".TrimStart()
+            + """ "cleanStart":false,"sessionExpiryMs":315359999999,""".TrimStart()
             + """ "will":{"topic":"status/sensor","qos":1,"retain":true,"delaySeconds":0}}""".TrimStart());
         Texts(await SendAsync("GET /api/connections"), "protocol").ShouldBe(["MQTT 3.1.1"]);
         string name = Uri.EscapeDataString($"{connection.GetProperty("name")}");

@@ -95,6 +95,14 @@ internal sealed class RandomHistory
         {
             PlanImports();
         }
+        else if (_seed % 200 is 12 or 17 && !_hasPlanned)
+        {
+            PlanDormantSessions();
+        }
+        else if (_seed % 200 == 13 && !_hasPlanned)
+        {
+            PlanIdsWithoutSpace();
+        }
         else if (_seed % 20 == 3 && !_hasPlanned)
         {
             PlanMessagesThatWaitForSpace();
@@ -295,6 +303,38 @@ internal sealed class RandomHistory
 
         ImportSession Step(SessionStep step, ExportedSession part) => new(session, step, bookmark, part);
     }
+
+    /// <summary>A rare start: sessions with each kind of expiry are evicted before and after a day offline.</summary>
+    private void PlanDormantSessions()
+    {
+        long[] expiries = [MqttQueues.OpenEndedMs, MqttQueues.DormantAfterMs, EngineLimits.MaxDelayMs];
+        List<IOperation> connects = [];
+        List<IOperation> evictions = [];
+        foreach ((int place, long expiryMs) in expiries.Index())
+        {
+            string client = $"d{place}";
+            uint session = 1_000 + (uint)place;
+            connects.Add(Rules.Mqtt.Connect(client, session) with { ExpiryMs = expiryMs });
+            connects.AddRange(Rules.Mqtt.Filter(client, session, "#"), new EndSession(session), Rules.Mqtt.Message("t", "m"));
+            evictions.Add(new DeleteQueue(Rules.Mqtt.QueueOf(client)) { IfDormant = true });
+        }
+
+        Batch(0, connects);
+        Batch(MqttQueues.DormantAfterMs - 1, evictions);
+        Batch(1, evictions);
+
+        void Batch(long waitMs, List<IOperation> operations) => _planned.Enqueue(
+            new HistoryStep(waitMs, _model.Runs[0].Id, 0, [.. operations.Select(each => Request.Encode(each, []))]));
+    }
+
+    /// <summary>A rare start: a virtual host may remember only one deduplication id.</summary>
+    private void PlanIdsWithoutSpace() => _planned.Enqueue(new HistoryStep(0, _model.Runs[0].Id, 0,
+    [
+        Request.Encode(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.DeduplicationIds, 1)), []),
+        Request.Encode(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default with { DeduplicationWindowMs = 9_000 }), []),
+        Request.Encode(TestEngine.Message("a", "m") with { Id = "i0"u8.ToArray() }, []),
+        Request.Encode(TestEngine.Message("a", "m") with { Id = "i1"u8.ToArray() }, []),
+    ]));
 
     private void PlanBatch(int count)
     {

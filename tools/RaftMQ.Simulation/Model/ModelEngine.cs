@@ -71,7 +71,13 @@ internal sealed class ModelEngine
         set
         {
             bool hasNewDefaults = value.KeepsSessionMessages && !field.KeepsSessionMessages;
+            bool opensSessions = value.HasOpenEndedSessions && !field.HasOpenEndedSessions;
             field = value;
+            if (opensSessions)
+            {
+                Sessions.OpenThoseOfOneDay();
+            }
+
             foreach (ModelQueue queue in hasNewDefaults ? Queues : [])
             {
                 bool isOfMqtt = queue.Role is QueueRole.Session or QueueRole.SharedSubscription;

@@ -109,6 +109,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         (ModelQueue? queue, Refusal refusal) = FindToRemove(delete.Queue, delete.Session);
         refusal = refusal != Refusal.None ? refusal
             : queue!.Role == QueueRole.SharedSubscription ? Refusal.InUse
+            : delete.IfDormant && !engine.Sessions.IsDormant(queue) ? Refusal.InUse
             : delete.IfUnused && queue.Consumers.Any(consumer => consumer.IsActive) ? Refusal.InUse
             : delete.IfEmpty && queue!.Messages.Exists(each => !delete.IgnoresDelivered || Holder.IsQueue(each.Holder))
                 ? Refusal.NotEmpty
@@ -119,7 +120,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
 
         int count = delete.IgnoresDelivered ? queue!.Waiting.Count() : queue!.Messages.Count;
-        Delete(queue, isPermanent: delete.IsPermanent);
+        Delete(queue, delete.IfDormant ? TrashCause.QueueExpired : TrashCause.QueueDeleted, delete.IsPermanent);
         return new RequestResult { QueueDeleted = new(queue.Id, count) };
     }
 

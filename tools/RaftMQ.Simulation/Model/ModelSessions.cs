@@ -235,6 +235,21 @@ internal sealed class ModelSessions(ModelEngine engine, ModelConsuming consuming
         }
     }
 
+    public void OpenThoseOfOneDay()
+    {
+        foreach (ModelQueue queue in engine.Queues.Where(each => OwnExpiryOf(each) == MqttQueues.DormantAfterMs))
+        {
+            queue.Claim!.ExpiryMs = queue.Claim.ExpiryMs == 0 ? 0 : MqttQueues.OpenEndedMs;
+            queue.Layers = queue.Layers.With(new SettingChanges().Set(QueueSetting.ExpiresUnusedMs, MqttQueues.OpenEndedMs));
+        }
+    }
+
+    public bool IsDormant(ModelQueue queue) => queue is { Owner: 0, Claim.ExpiryMs: > 0 }
+        && OwnExpiryOf(queue) == MqttQueues.OpenEndedMs && queue.UsedMs + MqttQueues.DormantAfterMs <= engine.NowMs;
+
+    private static long? OwnExpiryOf(ModelQueue queue) =>
+        queue.Claim is not null && queue.Layers.Overrides.TryGet(QueueSetting.ExpiresUnusedMs, out long? ms) ? ms : null;
+
     private void SetExpiry(ModelQueue queue, long expiryMs)
     {
         long before = queue.Settings.ExpiresUnusedMs;

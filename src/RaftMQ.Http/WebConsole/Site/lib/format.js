@@ -17,6 +17,21 @@ export const bytes = value => scaled(value, [['B', 1024], ['KiB', 1024], ['MiB',
 /** @param {Maybe<number>} ms */
 export const duration = ms => scaled(ms, [['ms', 1000], ['s', 60], ['min', 60], ['h', 24], ['d']]);
 
+/** The expiry that the API reports for an MQTT session without one. */
+export const OPEN_ENDED_MS = 315_359_999_999;
+
+/**
+ * When an MQTT session ends.
+ * @param {number} expiryMs
+ */
+export function sessionEnd(expiryMs) {
+    if (expiryMs === OPEN_ENDED_MS) {
+        return 'only if the broker needs its room';
+    }
+
+    return expiryMs ? `${duration(expiryMs)} after disconnect` : 'with the connection';
+}
+
 /**
  * `14:05:09`, in the time zone of the browser.
  * @param {number} ms

@@ -4,7 +4,7 @@ import { Badge, Card, Count, Empty, Facts, Heading, Loaded } from '../components
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { api } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
-import { count, duration, number, rate, time } from '../lib/format.js';
+import { count, duration, number, rate, sessionEnd, time } from '../lib/format.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
@@ -232,7 +232,7 @@ const Mqtt = ({ mqtt: { clientId, version, queue, keepAliveSeconds, cleanStart, 
             ['Version', version],
             ['Keep-alive', keepAliveSeconds ? `${number(keepAliveSeconds)} s` : 'none'],
             ['Clean start', cleanStart ? 'yes' : 'no'],
-            ['Session ends', sessionExpiryMs ? `${duration(sessionExpiryMs)} after disconnect` : 'with the connection'],
+            ['Session ends', sessionEnd(sessionExpiryMs)],
             ['Will', will ? willOf(will) : 'none'],
         ]} />
     <//>`;

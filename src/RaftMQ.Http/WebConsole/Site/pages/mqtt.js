@@ -4,7 +4,7 @@ import { Badge, Card, Facts, Loaded } from '../components/parts.js';
 import { CursorPager, PAGE_SIZE, Table } from '../components/table.js';
 import { api, inHost, send } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
-import { bytes, count, duration, time } from '../lib/format.js';
+import { bytes, count, OPEN_ENDED_MS, sessionEnd, time } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { route, setParameters } from '../lib/route.js';
@@ -27,7 +27,8 @@ const FILTER_COLUMNS = [
 /** @param {{queue: Api.QueueResponse, session: NonNullable<Api.QueueResponse['session']>}} props */
 export function Session({ queue: { ready, unacked = 0, bytes: size }, session }) {
     const { clientId, online, offlineSinceMs = 0, expiryMs, filters = [] } = session;
-    const expiry = online ? `${duration(expiryMs)} after disconnect` : time(offlineSinceMs + expiryMs);
+    const hasDeadline = !online && expiryMs > 0 && expiryMs !== OPEN_ENDED_MS;
+    const end = hasDeadline ? time(offlineSinceMs + expiryMs) : sessionEnd(expiryMs);
     return html`
         <div class="pair">
             <${Card} title="MQTT session">
@@ -35,7 +36,7 @@ export function Session({ queue: { ready, unacked = 0, bytes: size }, session })
                     ['Client id', clientId],
                     ['Client', online ? html`<${Badge} tone="good">online<//>` : `offline since ${time(offlineSinceMs)}`],
                     ['Backlog', `${count(ready + unacked, 'message')} (${bytes(size)})`],
-                    ['Ends', expiryMs ? expiry : 'with the connection'],
+                    ['Ends', end],
                 ]} />
             <//>
             <${Card} title="Subscriptions">
