@@ -96,6 +96,14 @@ internal static partial class ServeCommand
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
         var stop = StopSignal.OfProcess(supervised, logger);
         LoadedConfiguration loaded = start.Load();
+        if (loaded.DataMovesTo is { } volume)
+        {
+            string from = loaded.Configuration.DataFolder;
+            LogWarning(logger, $"{from} is not on the mounted volume, so the data moves to {volume}");
+            DataFolderMove.Run(from, volume);
+            loaded = loaded with { Configuration = loaded.Configuration with { DataFolder = volume } };
+        }
+
         using ConfigurationWatch? watch = isWatched ? new(start.CheckRunningAsync, TimeProvider.System) : null;
         Logs.Level = logLevel ?? loaded.Configuration.LogLevel ?? Logs.Level;
         string[] auditWarnings = Logs.Level == LogLevel.None ? ["SECURITY: the log level is none, so there is no audit log"] : [];

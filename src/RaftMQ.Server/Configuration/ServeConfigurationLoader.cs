@@ -1,6 +1,10 @@
 namespace RaftMQ.Server.Configuration;
 
-internal sealed record LoadedConfiguration(ServeConfiguration Configuration, IReadOnlyList<string> Warnings);
+internal sealed record LoadedConfiguration(ServeConfiguration Configuration, IReadOnlyList<string> Warnings)
+{
+    /// <summary>The folder on a container's volume to which the data folder must move before the start; null for none.</summary>
+    public string? DataMovesTo { get; init; }
+}
 
 /// <summary>Reads the configuration file of <c>raftmq serve</c> and the environment variables, and checks the result.</summary>
 internal static class ServeConfigurationLoader
@@ -16,7 +20,7 @@ internal static class ServeConfigurationLoader
     /// <param name="path">The file; null for none.</param>
     /// <param name="join">The value of <c>join</c> on the command line, which overrides the file and the environment.</param>
     /// <param name="tlsFolder">The value of <c>tls.folder</c> on the command line, which also overrides both.</param>
-    /// <param name="root">The folder that contains RabbitMQ's folders <c>etc</c> and <c>var</c>. Only tests change it.</param>
+    /// <param name="root">The root of a container's file system. Only tests change it.</param>
     /// <exception cref="ConfigurationException">
     /// The configuration is invalid. The message is one line and names the file or the variable.
     /// </exception>
@@ -35,11 +39,11 @@ internal static class ServeConfigurationLoader
         var keys = new RabbitMqKeys(environment, warnings);
         var rabbitMq = new RabbitMqSettings(keys, warnings);
         string containerFolder = "";
+        string? dataMovesTo = null;
         if (configuration.IsContainer)
         {
-            containerFolder = RabbitMqData.FindFolder(keys, Path.Combine(root, "var/lib/rabbitmq"), configuration.DataFolder);
-            string dataFolder = configuration.DataFolder.Length > 0 ? configuration.DataFolder : containerFolder;
-            configuration = rabbitMq.ApplyFiles(configuration, Path.Combine(root, "etc/rabbitmq"), dataFolder);
+            (containerFolder, dataMovesTo) = new RabbitMqData(keys, root).FindFolder(configuration.DataFolder);
+            configuration = rabbitMq.ApplyFiles(configuration, root, containerFolder);
         }
 
         configuration = rabbitMq.ApplyFirstUser(configuration with { Definitions = configuration.Definitions.Find(warnings) });
@@ -53,7 +57,7 @@ internal static class ServeConfigurationLoader
         return ConfigurationJson.InFile(path, () =>
         {
             ConfigurationRules.Check(configuration);
-            return new LoadedConfiguration(configuration, warnings);
+            return new LoadedConfiguration(configuration, warnings) { DataMovesTo = dataMovesTo };
         });
     }
 

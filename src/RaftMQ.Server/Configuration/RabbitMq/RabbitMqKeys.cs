@@ -14,6 +14,10 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
 
     public const string PluginsVariable = "RABBITMQ_ENABLED_PLUGINS_FILE";
 
+    public const string UsualFolder = "etc/rabbitmq";
+
+    private const string BitnamiFolder = "opt/bitnami/rabbitmq/etc/rabbitmq";
+    private const string BitnamiMountedFolder = "bitnami/rabbitmq/conf";
     private const string BitnamiPrefix = "BITNAMI_";
     private const int MaxFiles = 100;
 
@@ -29,6 +33,8 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     private static readonly (string Variable, string Key)[] BitnamiKeys =
     [
         ("RABBITMQ_NODE_PORT_NUMBER", "listeners.tcp.default"),
+        ("RABBITMQ_MANAGER_PORT_NUMBER", "management.tcp.port"),
+        ("RABBITMQ_MANAGER_BIND_IP", "management.tcp.ip"),
         ("RABBITMQ_MANAGEMENT_PORT_NUMBER", "management.tcp.port"),
         ("RABBITMQ_MANAGEMENT_BIND_IP", "management.tcp.ip"),
         ("RABBITMQ_NODE_DEFAULT_QUEUE_TYPE", "default_queue_type"),
@@ -45,6 +51,9 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     private readonly Dictionary<string, string> _unsetVariables = [];
     private readonly HashSet<string> _takenVariables = [];
     private int _files;
+
+    /// <summary>RabbitMQ's folder of configuration, Bitnami's, and the one that Bitnami's users mount.</summary>
+    private string[] _folders = [];
 
     /// <summary>The names in <c>enabled_plugins</c>.</summary>
     public IReadOnlyList<string> Plugins { get; private set; } = [];
@@ -163,43 +172,58 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     public string[] Below(string key) => [.. _keys.Keys.Where(each => each.StartsWith(key + ".", StringComparison.Ordinal))];
 
     /// <summary>Reads the files and the Erlang arguments in RabbitMQ's order. A later value replaces an earlier one.</summary>
-    /// <param name="folder">RabbitMQ's folder of configuration.</param>
+    /// <param name="root">The root of the file system.</param>
     /// <exception cref="ConfigurationException">A file cannot be read or parsed.</exception>
-    public void ReadAll(string folder)
+    public void ReadAll(string root)
     {
+        _folders = [Path.Combine(root, UsualFolder), Path.Combine(root, BitnamiFolder), Path.Combine(root, BitnamiMountedFolder)];
         ReadBitnamiVariables();
+        string mainVariable = TakeVariable("RABBITMQ_CONF_FILE") is null ? "RABBITMQ_CONFIG_FILE" : "RABBITMQ_CONF_FILE";
         string[] files =
         [
             .. FilesOf(
-                "RABBITMQ_CONFIG_FILE", Path.Combine(folder, "rabbitmq"),
+                mainVariable, "rabbitmq",
                 main => Path.GetExtension(main) is ".conf" or ".config" ? [main] : [main + ".config", main + ".conf"]),
+            .. _folders[1..].Select(folder => Path.Combine(folder, "custom.conf")),
             .. FilesOf(
-                "RABBITMQ_CONFIG_FILES", Path.Combine(folder, "conf.d"),
+                "RABBITMQ_CONFIG_FILES", "conf.d",
                 more => Matching(Directory.Exists(more) ? Path.Combine(more, "*.conf") : more)),
-            .. FilesOf("RABBITMQ_ADVANCED_CONFIG_FILE", Path.Combine(folder, "advanced.config"), file => [file]),
+            .. FilesOf("RABBITMQ_ADVANCED_CONFIG_FILE", "advanced.config", file => [file]),
         ];
         Array.ForEach(files, ReadFile);
         ReadArguments("RABBITMQ_SERVER_ERL_ARGS");
         ReadArguments("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS");
         ReadArguments("RABBITMQ_SERVER_START_ARGS");
-        ReadAllPlugins(TakeVariable(PluginsVariable) ?? Path.Combine(folder, "enabled_plugins"));
-        CheckVariablesIn(FilesOf("RABBITMQ_CONF_ENV_FILE", Path.Combine(folder, "rabbitmq-env.conf"), file => [file])[0]);
+        ReadAllPlugins(PlacesOf(TakeVariable(PluginsVariable), "enabled_plugins"));
+        Array.ForEach(FilesOf("RABBITMQ_CONF_ENV_FILE", "rabbitmq-env.conf", file => [file]), CheckVariablesIn);
     }
 
     /// <summary>The files that a variable stands for. Only the usual files may be missing without a consequence.</summary>
+    /// <param name="usual">The name in the folders of configuration.</param>
     private string[] FilesOf(string variable, string usual, Func<string, string[]> expand)
     {
-        string named = TakeVariable(variable) ?? usual;
-        string[] files = expand(named);
-        bool isUsual = named.TrimEnd('/') == usual || named == usual + ".conf" || named == Path.Combine(usual, "*.conf");
-        if (!isUsual && !files.Any(Path.Exists))
+        string? named = TakeVariable(variable);
+        string[] files = [.. PlacesOf(named, usual).SelectMany(expand)];
+        if (named is not null && !PlacesOf(null, usual).Any(IsNamed) && !files.Any(Path.Exists))
         {
             IsFileMissing = true;
             warnings.Add($"{variable} names a file that does not exist: {files.LastOrDefault(named)}");
         }
 
         return files;
+
+        bool IsNamed(string path) =>
+            named.TrimEnd('/') == path || named == path + ".conf" || named == Path.Combine(path, "*.conf");
     }
+
+    /// <summary>Bitnami's image copies the mounted folder into its own. So a path in its own folder stands for both.</summary>
+    /// <param name="named">The path in a variable; null for the usual name in all folders.</param>
+    private string[] PlacesOf(string? named, string usual) => named switch
+    {
+        null => Array.ConvertAll(_folders, folder => Path.Combine(folder, usual)),
+        _ when Mounts.IsIn(named, _folders[1]) => [named, _folders[2] + named[_folders[1].Length..]],
+        _ => [named],
+    };
 
     private static string[] PluginsIn(string text) =>
         [.. Plugin().Matches(text).Select(match => match.Groups[1].Value).Where(name => name.Length > 0)];
@@ -420,13 +444,14 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     }
 
     /// <summary>RabbitMQ's variable replaces the file. Bitnami's variable adds to it.</summary>
-    private void ReadAllPlugins(string file)
+    private void ReadAllPlugins(string[] files)
     {
         const string Instead = "RABBITMQ_ENABLED_PLUGINS";
         const string More = "RABBITMQ_PLUGINS";
         (string Place, string[] Names)[] lists =
         [
-            TakeVariable(Instead) is { } names ? (Instead, PluginsIn(names)) : (file, ReadPlugins(file)),
+            .. TakeVariable(Instead) is { } names ? [(Instead, PluginsIn(names))]
+                : Array.ConvertAll(files, file => (file, ReadPlugins(file))),
             (More, PluginsIn(TakeVariable(More) ?? "")),
         ];
         foreach ((string place, string[] plugins) in lists)

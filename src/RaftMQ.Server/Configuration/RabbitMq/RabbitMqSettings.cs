@@ -18,12 +18,13 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
     private readonly List<string> _sources = [];
 
     /// <summary>Applies the keys and variables that only a container reads.</summary>
-    /// <param name="folder">RabbitMQ's folder of configuration.</param>
+    /// <param name="root">The root of the file system.</param>
     /// <param name="dataFolder">The folder that the node will use.</param>
     /// <exception cref="ConfigurationException">A file or a value is invalid, or cannot be obeyed.</exception>
-    public ServeConfiguration ApplyFiles(ServeConfiguration configuration, string folder, string dataFolder)
+    public ServeConfiguration ApplyFiles(ServeConfiguration configuration, string root, string dataFolder)
     {
-        keys.ReadAll(folder);
+        string folder = Path.Combine(root, RabbitMqKeys.UsualFolder);
+        keys.ReadAll(root);
         RequireOwnLogins();
         RequireMembers(configuration, dataFolder);
         Func<ServeConfiguration, ServeConfiguration>[] steps =

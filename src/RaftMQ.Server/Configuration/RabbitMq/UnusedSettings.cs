@@ -102,8 +102,9 @@ internal static class UnusedSettings
     private static readonly (string[] Patterns, string Advice)[] VariableAdvice =
     [
         (["SSL_*FILE", "SSL_VERIFY=verify_peer", "SSL_FAIL_IF_NO_PEER_CERT", "MANAGEMENT_SSL_*", "NODE_SSL_PORT_NUMBER"], UseTls),
-        (["ENABLE_LDAP"], UseUsers),
-        (["VHOSTS"], UseDefinitions),
+        (["ENABLE_LDAP", "ENABLE_LDAP_FILE"], UseUsers),
+        (["VHOSTS", "VHOSTS_FILE"], UseDefinitions),
+        (["MANAGE*_BIND_IP_FILE", "CONF_FILE_FILE", "CONFIG_FILE_FILE"], "set the variable without the last _FILE"),
     ];
 
     /// <summary>
