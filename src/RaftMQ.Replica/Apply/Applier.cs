@@ -57,7 +57,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
             work += _work)
         {
             context.Options.Heap.Require(context.Machine.MemoryBytes, context.Machine.Limits);
-            snapshots.OnApplied(entry);
+            snapshots.OnApplied(entry, _work);
             context.Ports.OnApplied();
             if (entry.Kind == EntryKind.Bootstrap)
             {

@@ -5,7 +5,8 @@ namespace RaftMQ.Replica.Snapshots;
 /// <param name="LiveBytes">The size of the message bodies in the log that the state still refers to.</param>
 /// <param name="LoggedBytes">The total size of the entries that this process has applied.</param>
 /// <param name="PaddingBytes">The total padding between writes in the log.</param>
-internal readonly record struct SnapshotMark(LogPosition Last, long LiveBytes, long LoggedBytes, long PaddingBytes)
+/// <param name="Steps">The total <see cref="Work"/> of the entries that this process has applied.</param>
+internal readonly record struct SnapshotMark(LogPosition Last, long LiveBytes, long LoggedBytes, long PaddingBytes, long Steps)
 {
     /// <summary>
     /// The number of bytes that stay on disk because of this snapshot, although the later state does not need them.

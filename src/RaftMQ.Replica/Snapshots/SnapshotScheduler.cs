@@ -82,6 +82,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// <summary>The largest state since the newest snapshot was taken, without the trash.</summary>
     private long _peakMemoryBytes;
     private long _loggedBytes;
+    private long _steps;
     private long _lastSnapshotBytes;
     private long _noSnapshotBeforeMs;
     private long _appliedMs = context.NowMs;
@@ -140,7 +141,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// </summary>
     private long StateBytes => Math.Min(_lastSnapshotBytes, context.Machine.MaxSnapshotBytes);
 
-    private SnapshotMark Now => new(context.Applied, LiveBytes, _loggedBytes, PaddingBytes);
+    private SnapshotMark Now => new(context.Applied, LiveBytes, _loggedBytes, PaddingBytes, _steps);
 
     /// <summary>Roughly the bytes of the log that the queues and the trash refer to.</summary>
     private long LiveBytes => context.Machine.MessageBytes + context.Machine.TrashUse.Bytes;
@@ -154,6 +155,20 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     private long FreeingPauseMs => Math.Max(ShortestFreeingPauseMs, _lastSnapshotBytes / FreeingBytesPerMs);
 
+    /// <summary>The last snapshot may overstate the size of the next, because many of its messages may be consumed.</summary>
+    private long NextSnapshotBytes => Math.Min(_lastSnapshotBytes, SnapshotStore.FileBytesOf(context.Machine.MaxSnapshotBytes));
+
+    /// <summary>
+    /// The steps of <see cref="Work"/> after which a snapshot is due, however short the log is. A few bytes can cause much work,
+    /// for example by a fan-out or a chain of dead letters, and a restart repeats all of it. A step takes about as long as a byte
+    /// of small messages in the log, or a byte of a snapshot. So the limit is about a second by default, and four times the cost
+    /// of a snapshot if that is more.
+    /// </summary>
+    private long DueSteps => Math.Max(context.Options.SnapshotLogBytes / SmallStateShare, SmallStateShare * NextSnapshotBytes);
+
+    /// <summary>Whether a restart would have to apply too much.</summary>
+    private bool IsReplayLong => _loggedBytes - _newest.LoggedBytes >= DueBytes || _steps - _newest.Steps >= DueSteps;
+
     /// <summary>
     /// The number of applied log bytes after which a snapshot is due. The number limits how much log a restart must apply again.
     /// It is lower for a small state, which is cheap to save (src/RaftMQ.Storage/README.md#snapshots).
@@ -162,8 +177,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     {
         get
         {
-            // The last snapshot may overstate the size of the state, because many of its messages may have been consumed.
-            long bytes = Math.Min(_lastSnapshotBytes, SnapshotStore.FileBytesOf(context.Machine.MaxSnapshotBytes));
+            long bytes = NextSnapshotBytes;
             long usual = context.Options.SnapshotLogBytes;
             long soonest = usual / SmallStateShare;
             long longest = Math.Max(MaxBacklogFactor * usual, LargeSnapshotFactor * bytes);
@@ -213,8 +227,10 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         context.Core.OnSnapshotSaved(metadata.Last);
     }
 
-    public void OnApplied(in LogEntry entry)
+    /// <param name="steps">The <see cref="Work"/> of the entry.</param>
+    public void OnApplied(in LogEntry entry, long steps = Work.Request)
     {
+        _steps += steps;
         _loggedBytes += WriteAheadLog.SpaceFor(entry.Payload.Length);
         _appliedMs = context.NowMs;
         _peakMemoryBytes = Math.Max(_peakMemoryBytes, context.Machine.MemoryBytes);
@@ -257,7 +273,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
             return;
         }
 
-        bool isDue = isWanted || MustFreeSpace || ShouldShrink || _loggedBytes - _newest.LoggedBytes >= DueBytes
+        bool isDue = isWanted || MustFreeSpace || ShouldShrink || IsReplayLong
             || _newest.HoldsBack(Now, PaddingShare) >= MaxHeldBackBytes || FailedCheck is not null || HasFreedMuchMemory;
         bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs && !isTruncating;
 
@@ -320,7 +336,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// <summary>Whether the next snapshot must wait, because it would release entries that a slow follower needs.</summary>
     private bool KeepsLogForFollower() =>
         context.Core.FollowerNeedsOlderLog && !MustFreeSpace
-        && _newest.LogBytesTo(Now, PaddingShare) < SlowFollowerShare * Math.Max(DueBytes, context.Options.SnapshotLogBytes);
+        && _newest.LogBytesTo(Now, PaddingShare) < SlowFollowerShare * Math.Max(DueBytes, context.Options.SnapshotLogBytes)
+        && _steps - _newest.Steps < SlowFollowerShare * Math.Max(DueSteps, context.Options.SnapshotLogBytes);
 
     private void TakeSnapshot()
     {

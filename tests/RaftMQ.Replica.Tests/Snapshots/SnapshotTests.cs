@@ -1,7 +1,12 @@
 using System.Text;
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Requests;
@@ -31,6 +36,44 @@ public sealed class SnapshotTests
         node.Replica.Machine.StateHash.ShouldBe(hash);
         cluster.Do(1, Ask.Pop("orders", "a key")).Text().ShouldBe("message 0");
         cluster.Do(1, Ask.Pop("orders")).Text().ShouldBe("message 1");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_restart_repeats_little_of_a_short_log_that_has_caused_much_work(bool isChain)
+    {
+        const int Queues = 30, Events = 300;
+        var cluster = new TestCluster(seed: 1, nodes: 1, options => options with { SnapshotLogBytes = 400_000 });
+        TestNode node = cluster.StartAndElect();
+        var exchange = Utf8Text.Of("amq.fanout");
+        for (int number = 0; number < Queues; number++)
+        {
+            var queue = QueueName.Of($"q{number}");
+            QueueSettings settings = QueueSettings.Default with { MaxMessages = 1, Overflow = QueueOverflow.DropOldest };
+            if (isChain && number + 1 < Queues)
+            {
+                settings = settings with { DeadLetters = DeadLetterTarget.Queue($"q{number + 1}") };
+            }
+
+            cluster.Do(1, QueueRequest.Of(new DeclareQueue(queue, settings)));
+            if (!isChain || number == 0)
+            {
+                cluster.Do(1, QueueRequest.Of(new Bind(0, exchange, Utf8Text.Of($"q{number}"), default)));
+            }
+        }
+
+        for (int i = 0; i < Events; i++)
+        {
+            cluster.Do(1, QueueRequest.Of(new Publish(new MessageContent(exchange.Bytes, default, default))));
+        }
+
+        node.Replica.Machine.MessageCount.ShouldBe(Queues);
+        LogIndex applied = node.Replica.AppliedIndex;
+        node.Kill();
+        node.Start();
+
+        (applied.Value - node.Replica.AppliedIndex.Value).ShouldBeLessThan(Events / 3UL);
     }
 
     [Fact]
