@@ -331,7 +331,11 @@ public sealed partial class QueueReplica
         // that case all requests end here, before step 6 can serve a read.
         _context.Ports.Release();
         _reads.Update(_output);
-        HasWork = _applier.Apply(mayApplyEarly: _context.MayApplyEarly && _persister.HasSpaceForAllWrites);
+
+        // The entry that opens the run waits for its commit. Only an open run on the disk tells the next process that a crash may
+        // have lost deliveries.
+        bool mayApplyEarly = _context.MayApplyEarly && _sender.Run != 0 && _persister.HasSpaceForAllWrites;
+        HasWork = _applier.Apply(mayApplyEarly);
         if (_sender.IsReplaced && Core.OlderCopy is null)
         {
             Core.OnReplaced();

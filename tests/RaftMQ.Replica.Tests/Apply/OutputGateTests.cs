@@ -316,6 +316,19 @@ public sealed class OutputGateTests
     }
 
     [Fact]
+    public void After_an_orderly_stop_nothing_is_delivered_until_a_crash_would_mark_it()
+    {
+        _cluster.Do(1, QueueRequest.Of(PublishTo(Orders)));
+        Restart(crashes: false);
+
+        PendingOperation get = WhileSyncing(Lease(Orders) with { EarlySession = 1 });
+
+        Node.HasCompleted(get).ShouldBeFalse();
+        Sync();
+        get.Result.Messages.ShouldHaveSingleItem().Delivery.IsRedelivered.ShouldBeFalse();
+    }
+
+    [Fact]
     public void An_orderly_stop_marks_nothing_while_a_learner_joins()
     {
         _cluster = new TestCluster(seed: 1, nodes: 2, initialMembers: 1);

@@ -95,6 +95,7 @@ internal sealed class OutputRules(SimulatedCluster cluster)
 
             if (isCommittedMessage)
             {
+                RequireOpenRun(node, delivery);
                 _seenEarly[(delivery.Queue, delivery.Position)] = (delivery, early.Entry);
                 cluster.Faults.OnEarlyDelivery(node);
             }
@@ -140,6 +141,18 @@ internal sealed class OutputRules(SimulatedCluster cluster)
         }
 
         return false;
+    }
+
+    /// <summary>
+    /// Checks that a crash at this moment would be noticed (I16). <see cref="RequireFlag"/> alone needs an orderly stop, an early
+    /// delivery and a power loss within one sync, which few seeds have.
+    /// </summary>
+    private void RequireOpenRun(SimulatedNode node, in Delivery delivery)
+    {
+        if (History.Reference.Machine.LastRunOf((uint)node.Id) is not { HasEnded: false })
+        {
+            cluster.Findings.Report("I16", $"node {node.Id} delivers early, and has no committed open run: {delivery}");
+        }
     }
 
     /// <summary>Checks that a message is marked if a consumer has seen it, and a crash has lost that delivery (I16).</summary>
