@@ -37,6 +37,20 @@ public sealed class ThesisExtensionTests
         voter.Core.CurrentTerm.ShouldBe(new Term(1));
     }
 
+    /// <summary>A voter with a higher term refuses all entries, so it can follow again only after an election.</summary>
+    [Fact]
+    public void A_late_refusal_of_a_pre_vote_deposes_a_leader_only_with_a_higher_term()
+    {
+        Server leader = WithLog(1, 1).Elected();
+        Term led = leader.Core.CurrentTerm;
+
+        leader.Receive(new RequestVoteResponse(S3, S1, led, PreVote: true, Granted: false));
+        leader.Core.Role.ShouldBe(Role.Leader);
+
+        leader.Receive(new RequestVoteResponse(S3, S1, led.Next, PreVote: true, Granted: false));
+        (leader.Core.Role, leader.Core.CurrentTerm).ShouldBe((Role.Follower, led.Next));
+    }
+
     [Fact]
     public void A_leadership_transfer_gets_votes_although_the_leader_is_alive()
     {

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Simulation.Cluster;
+using RaftMQ.Simulation.Runs;
 using RaftMQ.Simulation.Tests.Cluster;
 
 namespace RaftMQ.Simulation.Tests.Invariants;
@@ -40,6 +41,60 @@ public sealed class LeaderChangesTests
 
         late.Replica.Core.CurrentTerm.ShouldBe(oldTerm);
         cluster.LeaderChanges.ShouldBe(changesAtFirst + 1);
+    }
+
+    [Theory]
+    [InlineData(false, null)]
+    [InlineData(true, "I19")]
+    public void A_node_that_returns_with_a_higher_term_excuses_one_change_of_the_leader(bool changesAgain, string? finding)
+    {
+        SimulatedCluster cluster = ClustersWithLeader
+            .Of(seeds: 20, plan => plan is { InitialNodes: 3, Nodes: 3 }, conditions: null, comesUpWithin: 15 * Second)
+            .First().Cluster;
+        cluster.Run(() => false, Second);
+        SimulatedNode first = Leader()!;
+        Term firstTerm = first.Replica!.Core.CurrentTerm;
+
+        // A node wins a pre-vote, and is cut off before it can ask for votes.
+        SetCuts(cluster, first, 1);
+        first.Process!.Pause();
+        Until(cluster, () => cluster.HighestTerm > firstTerm);
+        SimulatedNode away = cluster.Nodes.Single(node => node.Replica!.Core.CurrentTerm > firstTerm);
+        SetCuts(cluster, away, 1);
+        SetCuts(cluster, first, -1);
+        first.Process.Resume();
+        cluster.Run(() => false, 5 * Second);
+        Leader()!.Replica!.Core.CurrentTerm.ShouldBe(firstTerm);
+        int changes = cluster.LeaderChanges;
+
+        SetCuts(cluster, away, -1);
+        foreach (Wait wait in StableLeader.Expect(cluster, Leader, 20 * Second, AfterChange))
+        {
+            cluster.Run(wait.IsOver, 60 * Second);
+        }
+
+        cluster.LeaderChanges.ShouldBe(changes + (changesAgain ? 2 : 1));
+        (cluster.Findings.First?.Invariant).ShouldBe(finding);
+
+        SimulatedNode? Leader() => SimulatedCluster.LeaderOf(cluster.Nodes);
+
+        IEnumerable<Wait> AfterChange()
+        {
+            yield return new Wait(cluster, () => false, Second);
+            if (changesAgain)
+            {
+                Leader()!.Process!.Pause();
+            }
+        }
+    }
+
+    private static void SetCuts(SimulatedCluster cluster, SimulatedNode node, int change)
+    {
+        foreach (SimulatedNode other in cluster.Nodes.Where(other => other != node))
+        {
+            cluster.Network[node.Id, other.Id].Cuts += change;
+            cluster.Network[other.Id, node.Id].Cuts += change;
+        }
     }
 
     private static void Until(SimulatedCluster cluster, Func<bool> condition) =>

@@ -58,6 +58,9 @@ internal sealed class SimulatedCluster : INetworkHost
     /// <summary>How often a node became the leader of a term higher than the terms of all earlier leaders.</summary>
     public int LeaderChanges { get; set; }
 
+    /// <summary>The highest term that any node has had, with or without a leader.</summary>
+    public Term HighestTerm { get; set; }
+
     /// <summary>Returns the leader with the highest term among these nodes, or null.</summary>
     public static SimulatedNode? LeaderOf(IEnumerable<SimulatedNode> nodes) =>
         nodes.Where(node => node.Replica?.Core.Role == Role.Leader).MaxBy(node => node.Replica!.Core.CurrentTerm);

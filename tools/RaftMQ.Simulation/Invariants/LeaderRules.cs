@@ -35,6 +35,7 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
 
     public void ObserveRole(SimulatedNode node, RaftCore core, ObservedServer observed, ClusterHistory history)
     {
+        cluster.HighestTerm = core.CurrentTerm > cluster.HighestTerm ? core.CurrentTerm : cluster.HighestTerm;
         if (core.Role == observed.RoleSeen && (core.Role != Role.Leader || core.CurrentTerm.Value == observed.TermLed))
         {
             return;

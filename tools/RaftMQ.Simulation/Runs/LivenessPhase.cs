@@ -97,17 +97,12 @@ internal sealed class LivenessPhase
             // Stop draining, because the queues are empty. Otherwise the polls of clients would be most of the events of a
             // simulation.
             _cluster.Clients.Drain = false;
-            int changes = _cluster.LeaderChanges;
-            NodeId? leader = Leader?.Replica?.Identity.Server.Node;
-            yield return new Wait(_cluster, () => false, StableTimeouts * ElectionTimeoutUs);
-
-            // A leader change is allowed if the former leader has left the cluster. A learner that has just caught up may have
-            // replaced it.
-            bool hasLeft = leader is { } former
-                && _cluster.Model.Cluster?.Committed.Configuration.Membership?.Find(former) is null;
-            if (_cluster.LeaderChanges > changes && !hasLeft && _cluster.Findings.First is null)
+            IEnumerable<Wait> stability = StableLeader.Expect(
+                _cluster, () => Leader, StableTimeouts * ElectionTimeoutUs,
+                () => Expect(HasLeader, TimeoutsToALeader, "no leader after a higher term has reached the core"));
+            foreach (Wait wait in stability)
             {
-                _cluster.Findings.Report("I19", "the leader has changed without a reason");
+                yield return wait;
             }
         }
 
