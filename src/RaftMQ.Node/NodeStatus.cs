@@ -97,6 +97,9 @@ public sealed record NodeStatus
     /// </summary>
     public ServingPermit? Permit { get; init; }
 
+    /// <inheritdoc cref="QueueReplica.IsCatchingUp"/>
+    public bool IsCatchingUp { get; init; }
+
     /// <inheritdoc cref="QueueReplica.Stall"/>
     public Stall Stall { get; init; }
 

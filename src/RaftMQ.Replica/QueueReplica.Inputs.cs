@@ -32,6 +32,7 @@ public sealed partial class QueueReplica
                 break;
             case PeerBytesInput bytes:
                 Core.OnBytesFrom(bytes.From);
+                _cutOff.OnBytesFrom(bytes.From);
                 break;
             case PersistedInput persisted:
                 _snapshots.PaddingBytes = persisted.PaddingBytes;

@@ -142,6 +142,9 @@ public sealed partial class QueueReplica
     /// <summary>Why this node makes no progress, if it makes none.</summary>
     public Stall Stall => _context.Stalls.Current;
 
+    /// <inheritdoc cref="CutOffDetector.IsCatchingUp"/>
+    public bool IsCatchingUp => _cutOff.IsCatchingUp;
+
     /// <summary>Whether requests have been in flight for longer than their timeout, and none has got its result.</summary>
     public bool AreRequestsStuck => _sender.IsStuck || _context.Ports.IsStuck;
 

@@ -19,6 +19,8 @@ internal static class Readiness
             Outcomes.NoLeader(status),
         { Stall: Stall.Writes or Stall.Reads } => Problem.Of(
             Reason.NotReady, $"this node stalls, because {StallText.Of(status.Stall)}", "check its disk, and use another node"),
+        { Phase: NodePhase.Member, Permit.HasEnded: true, IsCatchingUp: true } =>
+            Problem.Of(Reason.NotReady, "this node is far behind, and receives the missing data", "use another node"),
         { Stall: Stall.Apply } =>
             Problem.Of(Reason.NotReady, $"this node is not ready, because {StallText.Of(status.Stall)}", "use another node"),
         { Phase: NodePhase.Member, Permit.HasEnded: true } =>

@@ -13,6 +13,9 @@ public sealed record PeerReachable(NodeId Node, long SilentMs) : ReplicaEvent;
 /// <summary>No leader confirms that it hears this node, so the node disconnects its clients.</summary>
 public sealed record NodeCutOff : ReplicaEvent;
 
+/// <summary>This node disconnects its clients, because it is far behind its leader and still receives the missing data.</summary>
+public sealed record NodeCatchesUp : ReplicaEvent;
+
 /// <summary>This node disconnects its clients, because it stalls and a majority of the voters does not.</summary>
 public sealed record NodeCutOffByStall(Stall Stall) : ReplicaEvent;
 

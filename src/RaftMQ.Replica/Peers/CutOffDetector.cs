@@ -15,7 +15,13 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     private long _confirmedMs = context.NowMs;
 
     private bool _wasCutOff;
-    private bool _isReported;
+    private LogIndex _lastIndex = context.Core.Log.Last.Index;
+
+    /// <summary>The last tick at which this node has received data that it lacked; null if there was none.</summary>
+    private long? _receivedMs;
+
+    /// <summary>The cause of the present cut-off, if it was reported.</summary>
+    private ReplicaEvent? _reported;
     private Func<ServerId, bool>? _hasEnded;
 
     /// <summary>
@@ -25,6 +31,12 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     public long ServesUntilMs => context.RunEndedMs ?? (IsOnlyVoter ? long.MaxValue : _confirmedMs + LimitMs);
 
     public bool IsCutOff => context.NowMs >= ServesUntilMs;
+
+    /// <summary>
+    /// Whether this node is behind its leader, and receives what it lacks. The leader confirms nothing to a node that is far
+    /// behind, although the network works.
+    /// </summary>
+    public bool IsCatchingUp => context.Core.Leader is not null && context.NowMs - _receivedMs < LimitMs / 2;
 
     /// <summary>
     /// Whether half of the time limit has passed without a confirmation. The second half is reserved for a possible election.
@@ -62,6 +74,15 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
         }
     }
 
+    /// <summary>Called while a large message arrives. On a slow link, one piece of a snapshot takes many seconds.</summary>
+    public void OnBytesFrom(ServerId server)
+    {
+        if (server == context.Core.Leader && !context.HasAppliedAll)
+        {
+            _receivedMs = context.NowMs;
+        }
+    }
+
     /// <param name="ledMs">See <see cref="LeaderContacts.LedMs"/>.</param>
     public void OnTick(long? ledMs)
     {
@@ -72,19 +93,40 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
         Stall stall = context.Stalls.Current;
         context.IsCutOffByStall = IsCutOff && stall != Stall.None && context.Core.Leader is not null;
 
-        // Do not report a cut-off if the node has no clients anyway, or is stopping. That reason was reported already.
-        bool takesPart = MayServe && context is { Identity.Cluster.IsSet: true, IsStopping: false };
-        if (IsCutOff ? !_wasCutOff && takesPart : _isReported)
+        RaftCore core = context.Core;
+        bool hasGotOldEntries = core.Log.Last.Index > _lastIndex && core.LeaderCommit > core.Log.Last.Index;
+        _lastIndex = core.Log.Last.Index;
+        _receivedMs = hasGotOldEntries || core.IsCatchingUpBySnapshot || core.IsInstallingSnapshot ? context.NowMs : _receivedMs;
+
+        ReportChange(stall);
+        _wasCutOff = IsCutOff;
+    }
+
+    private void ReportChange(Stall stall)
+    {
+        if (!IsCutOff)
         {
-            _isReported = IsCutOff;
-            context.Ports.Report(this switch
+            if (_reported is not null)
             {
-                { IsCutOff: false } => new NodeHeardAgain(),
-                _ when context.IsCutOffByStall => new NodeCutOffByStall(stall),
-                _ => new NodeCutOff(),
-            });
+                _reported = null;
+                context.Ports.Report(new NodeHeardAgain());
+            }
+
+            return;
         }
 
-        _wasCutOff = IsCutOff;
+        // Do not report a cut-off if the node has no clients anyway, or is stopping. That reason was reported already.
+        bool takesPart = MayServe && context is { Identity.Cluster.IsSet: true, IsStopping: false };
+        bool hasStoppedCatchingUp = _reported is NodeCatchesUp && !IsCatchingUp;
+        if (takesPart && (!_wasCutOff || hasStoppedCatchingUp))
+        {
+            _reported = this switch
+            {
+                { IsCatchingUp: true } when stall is Stall.None or Stall.Apply => new NodeCatchesUp(),
+                _ when context.IsCutOffByStall => new NodeCutOffByStall(stall),
+                _ => new NodeCutOff(),
+            };
+            context.Ports.Report(_reported);
+        }
     }
 }

@@ -155,6 +155,9 @@ internal static class ReplicaLog
             case NodeCutOff:
                 ReplicaLogLines.NodeCutOff(logger);
                 break;
+            case NodeCatchesUp:
+                ReplicaLogLines.NodeCatchesUp(logger);
+                break;
             case NodeCutOffByStall e:
                 ReplicaLogLines.NodeCutOffByStall(logger, StallText.Of(e.Stall));
                 break;

@@ -197,6 +197,12 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
+        "this node is far behind and receives the missing data, so it serves no AMQP and MQTT clients until it has caught up; "
+        + "run `raftmq cluster status` to see its progress")]
+    public static partial void NodeCatchesUp(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Warning,
         "this node closes AMQP and MQTT connections and refuses requests, because {Cause} while a majority makes progress; "
         + "check its disk and its links")]
     public static partial void NodeCutOffByStall(ILogger logger, string cause);

@@ -24,6 +24,31 @@ public sealed class SnapshotTransferTests
 {
     private const uint Behind = 3;
 
+    [Fact]
+    public void A_node_that_receives_a_snapshot_slowly_counts_as_cut_off_only_when_the_transfer_ends_early()
+    {
+        TestCluster cluster = WithOneBehind(seed: 1, pieceBytes: 1);
+        TestNode node = cluster[Behind];
+        node.Kill();
+        node.Reports.Clear();
+        cluster.Heal();
+        node.Start();
+
+        // The disk takes one step in each tick, like a slow link.
+        node.DiskIsHeld = true;
+        for (int tick = 0; tick < 3_000 && !node.IsCutOff; tick++)
+        {
+            cluster.Pass();
+            node.DoDiskWork();
+        }
+
+        cluster.Pass();
+        node.Reports.Where(report => report is NodeCutOff or NodeCatchesUp).ShouldBe([new NodeCatchesUp()]);
+        node.DiskIsHeld = false;
+        cluster.Isolate(Behind);
+        cluster.Until(() => node.Reports.Contains(new NodeCutOff()));
+    }
+
     [SlowTheory]
     [InlineData(1, 1024 * 1024)]
     [InlineData(2, 100)]
