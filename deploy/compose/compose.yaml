@@ -7,7 +7,8 @@ x-node: &node
   pull_policy: never
   command: ["serve", "--config", "/etc/raftmq/node.json"]
   restart: unless-stopped
-  stop_grace_period: 15s
+  # A stop usually takes seconds, and a node whose stop stalls ends itself.
+  stop_grace_period: 1h
   mem_limit: 1g
   user: rabbitmq
   read_only: true

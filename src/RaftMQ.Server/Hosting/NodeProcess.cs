@@ -5,9 +5,6 @@ namespace RaftMQ.Server.Hosting;
 /// </summary>
 internal static partial class NodeProcess
 {
-    // The time from the request to stop until the process ends. Clients get one and a half seconds to leave. The node itself
-    // stops within about three seconds. One second is for sending the last responses, and one for the remaining work.
-    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(6.5);
     private static readonly TimeSpan RecoveryPollInterval = TimeSpan.FromMilliseconds(25);
 
     /// <summary>Runs the node until it ends or is asked to stop.</summary>
@@ -19,11 +16,13 @@ internal static partial class NodeProcess
         System.Runtime.GCSettings.LatencyMode = System.Runtime.GCLatencyMode.SustainedLowLatency;
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
 
-        // Each step of the start and of the stop may hang on the disk. So they run on another thread, under one time limit.
+        // Each step of the start and of the stop may hang on the disk. So they run on another thread.
+        PhysicalFileSystem? files = null;
         GuardedFolder? guard = null;
-        Task running = Task.Run(() => RunUntilStoppedAsync(plan, logs, logger, stop, opened => guard = opened));
+        Task running = Task.Run(
+            () => RunUntilStoppedAsync(plan, logs, logger, stop, (opened, guarded) => (files, guard) = (opened, guarded)));
         await Task.WhenAny(running, stop.Requested);
-        await ExitIfStuckAsync(running, () => guard?.Loss);
+        await ExitIfStuckAsync(running, () => files?.Writes ?? 0, () => guard?.Loss);
         if (plan.RemoveDataAtStop)
         {
             RemoveData(plan.DataFolder, logger);
@@ -55,7 +54,7 @@ internal static partial class NodeProcess
 
     /// <summary>Returns normally only if this process has owned the data folder, and the node has stopped on request.</summary>
     private static async Task RunUntilStoppedAsync(
-        NodePlan plan, ILoggerFactory logs, ILogger logger, StopSignal stop, Action<GuardedFolder?> onOpened)
+        NodePlan plan, ILoggerFactory logs, ILogger logger, StopSignal stop, Action<PhysicalFileSystem, GuardedFolder?> onOpened)
     {
         RestoredFolder.RequireAloneAtFirstStart(plan);
         await using var host = new NodeHost(plan with { WatchedHeap = new ProcessHeap() }, logs);
@@ -71,7 +70,7 @@ internal static partial class NodeProcess
                 ReserveBytes = plan.Node.Wal.ReserveBytes,
                 Subfolder = plan.Node.JournalBytes > 0 ? plan.JournalFolder : null,
             };
-        onOpened(guard);
+        onOpened(files, guard);
         host.Monitor.LostFiles = () => guard?.Loss;
         host.Monitor.FindFolderFault = () => guard?.Fault;
         Func<string?> findOtherFault = host.Monitor.FindStartFault;
@@ -84,8 +83,8 @@ internal static partial class NodeProcess
         host.Node.Guard = guard;
         Task starting = host.StartAsync(guard ?? (IFileSystem)files, stop);
         Task ending = Task.WhenAny(host.Node.Completion, stop.Requested);
+        _ = ServiceManager.OfProcess().ReportStartAsync(() => host.Node.Status, files, starting, ending);
         await RecordStartAsync(host.Node, crashes, ending);
-        _ = ServiceManager.NotifyWhenStartedAsync(host.Node, starting, ending);
         await ending;
         if (host.Node.Completion.IsCompleted)
         {
@@ -120,21 +119,17 @@ internal static partial class NodeProcess
         }
     }
 
-    /// <summary>A node that writes its deleted files again gets all the time that it needs. It may have the last copy.</summary>
-    private static async Task ExitIfStuckAsync(Task stopping, Func<FileLoss?> findLoss)
+    private static async Task ExitIfStuckAsync(Task stopping, Func<long> countWrites, Func<FileLoss?> findLoss)
     {
-        do
-        {
-            await stopping.AtMost(StopLimit, TimeProvider.System);
-        }
-        while (!stopping.IsCompleted && findLoss() is { IsOver: false, RewriteError: null });
-
-        if (!stopping.IsCompleted)
+        var watchdog = new StopWatchdog(
+            countWrites, () => findLoss() is { IsOver: false, RewriteError: null }, ServiceManager.OfProcess(),
+            TimeProvider.System);
+        if (await watchdog.WaitAsync(stopping) is { } stalled)
         {
             // Exit instead of throwing, because the hanging threads could keep the process alive.
             string data = findLoss() is { IsOver: false } loss ? loss.Text : "all acknowledged data is on disk";
             await Console.Error.WriteLineAsync(
-                $"raftmq: the node did not stop within {StopLimit.TotalSeconds} s and was killed; {data}");
+                $"raftmq: the node did not stop within {stalled.TotalSeconds} s after its last write, and was killed; {data}");
             Environment.Exit(ExitCode.InternalError.Value);
         }
 

@@ -10,6 +10,8 @@ public sealed class PhysicalFileSystem : IFileSystem
 
     private readonly string _path;
     private readonly bool _isReadOnly;
+    private long _reads;
+    private long _writes;
 
     /// <summary>Opens a folder, and creates it if necessary.</summary>
     /// <exception cref="IOException">The folder cannot be created.</exception>
@@ -20,6 +22,12 @@ public sealed class PhysicalFileSystem : IFileSystem
     }
 
     private PhysicalFileSystem(string path, bool isReadOnly) => (_path, _isReadOnly) = (path, isReadOnly);
+
+    /// <summary>The number of completed reads. With <see cref="Writes"/>, it tells a slow disk from one that hangs.</summary>
+    public long Reads => Volatile.Read(ref _reads);
+
+    /// <summary>The number of completed writes and syncs of files.</summary>
+    public long Writes => Volatile.Read(ref _writes);
 
     /// <summary>Opens an existing folder for reading. Every attempt to change the folder throws an exception.</summary>
     /// <exception cref="DirectoryNotFoundException">The folder does not exist.</exception>
@@ -64,14 +72,14 @@ public sealed class PhysicalFileSystem : IFileSystem
             return false;
         }
 
-        using var file = new PhysicalFile(PathOf(name), FileMode.Open, FileAccess.Read);
+        using var file = new PhysicalFile(this, PathOf(name), FileMode.Open, FileAccess.Read);
         return file.CopiesOnWrite;
     }
 
     public IFile Open(string name) =>
-        new PhysicalFile(PathOf(name), FileMode.Open, _isReadOnly ? FileAccess.Read : FileAccess.ReadWrite);
+        new PhysicalFile(this, PathOf(name), FileMode.Open, _isReadOnly ? FileAccess.Read : FileAccess.ReadWrite);
 
-    public IFile Create(string name) => new PhysicalFile(Changing(name), FileMode.Create, FileAccess.ReadWrite);
+    public IFile Create(string name) => new PhysicalFile(this, Changing(name), FileMode.Create, FileAccess.ReadWrite);
 
     public void Rename(string from, string to)
     {
@@ -173,10 +181,12 @@ public sealed class PhysicalFileSystem : IFileSystem
 
     private sealed class PhysicalFile : IFile
     {
+        private readonly PhysicalFileSystem _folder;
         private readonly SafeFileHandle _handle;
 
-        public PhysicalFile(string path, FileMode mode, FileAccess access)
+        public PhysicalFile(PhysicalFileSystem folder, string path, FileMode mode, FileAccess access)
         {
+            _folder = folder;
             try
             {
                 _handle = File.OpenHandle(path, mode, access, FileShare.ReadWrite | FileShare.Delete);
@@ -208,6 +218,7 @@ public sealed class PhysicalFileSystem : IFileSystem
                 total += read;
             }
 
+            Interlocked.Increment(ref _folder._reads);
             return total;
         }
 
@@ -216,6 +227,7 @@ public sealed class PhysicalFileSystem : IFileSystem
             try
             {
                 RandomAccess.Write(_handle, bytes, offset);
+                Interlocked.Increment(ref _folder._writes);
             }
             catch (IOException e) when (NativeFiles.IsDiskFull(e))
             {
@@ -230,7 +242,11 @@ public sealed class PhysicalFileSystem : IFileSystem
 
         public void Allocate(long length) => NativeFiles.Allocate(_handle, length);
 
-        public void SyncData() => NativeFiles.SyncData(_handle);
+        public void SyncData()
+        {
+            NativeFiles.SyncData(_handle);
+            Interlocked.Increment(ref _folder._writes);
+        }
 
         public void Prefetch(long offset, int length) => NativeFiles.Prefetch(_handle, offset, length);
 

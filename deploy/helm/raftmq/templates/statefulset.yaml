@@ -1,6 +1,7 @@
 {{- include "raftmq.check" . }}
 {{- $name := include "raftmq.fullname" . }}
 {{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" }}
+{{- $stopWait := .Values.stopWaitSeconds | default 120 }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -36,7 +37,9 @@ spec:
         {{- end }}
     spec:
       {{- include "raftmq.pod" . | nindent 6 }}
-      terminationGracePeriodSeconds: {{ add (.Values.stopWaitSeconds | default 120) 35 }}
+      # A stop usually takes seconds, and a node whose stop stalls ends itself. The hour is for a node that writes deleted files
+      # again, because Kubernetes cannot extend this time.
+      terminationGracePeriodSeconds: {{ add $stopWait 3600 }}
       {{- $affinity := deepCopy (.Values.affinity | default dict) }}
       {{- if and .Values.oneNodePerMachine (not $affinity.podAntiAffinity) }}
       {{- $selector := dict "matchLabels" (include "raftmq.labels" . | fromYaml) }}
@@ -99,6 +102,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
+          # The ports open before the node reads its log or catches up, so no probe limits the time for that.
           # A joining node opens its ports only when it has reached the cluster, which takes long with a slow name service.
           startupProbe:
             httpGet:
@@ -108,6 +112,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 300
+            terminationGracePeriodSeconds: {{ add $stopWait 35 }}
           livenessProbe:
             httpGet:
               path: /healthz/live
@@ -116,6 +121,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A process that does not respond may be unable to end itself.
+            terminationGracePeriodSeconds: {{ add $stopWait 35 }}
           lifecycle:
             preStop:
               # The Services need the five seconds to stop sending new connections.
@@ -123,7 +130,7 @@ spec:
                 command:
                   - sh
                   - -c
-                  - sleep 5; rabbitmqctl await_online_quorum_plus_one --timeout {{ (.Values.stopWaitSeconds | default 120) }}
+                  - sleep 5; rabbitmqctl await_online_quorum_plus_one --timeout {{ $stopWait }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - name: config

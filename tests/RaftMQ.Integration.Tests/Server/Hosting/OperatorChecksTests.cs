@@ -80,8 +80,15 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
 
         StartProgram("env", $"NOTIFY_SOCKET={path}", ProgramPath, "serve", "--config", file.Path);
 
-        int length = await manager.ReceiveAsync(buffer, Cancelled).AsTask().WaitAsync(TimeSpan.FromMinutes(1), Cancelled);
-        Encoding.ASCII.GetString(buffer, 0, length).ShouldBe("READY=1");
+        string told;
+        do
+        {
+            int length = await manager.ReceiveAsync(buffer, Cancelled).AsTask().WaitAsync(TimeSpan.FromMinutes(1), Cancelled);
+            told = Encoding.ASCII.GetString(buffer, 0, length);
+        }
+        while (told.StartsWith("EXTEND_TIMEOUT_USEC=", StringComparison.Ordinal));
+
+        told.ShouldBe("READY=1");
         await Put("/topic", """{"topic":"orders"}""");
     }
 
