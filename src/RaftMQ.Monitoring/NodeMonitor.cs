@@ -13,6 +13,7 @@ public sealed class NodeMonitor
     private readonly MessageBroker _broker;
     private readonly PacedNode _queues;
     private readonly ConnectionGrowth _growth;
+    private readonly StopPermit _stopPermit;
 
     public NodeMonitor(MessageBroker broker, ILogger logger)
     {
@@ -27,6 +28,7 @@ public sealed class NodeMonitor
         long heapBytes = broker.Configuration.Replica.Heap.Bytes;
         History = new Sampler(_queues, broker.Clients.Counts, broker.Clock, Sampler.BudgetOf(heapBytes));
         Poll = new ClusterPoll(this, broker.Peers, broker.Clock);
+        _stopPermit = new StopPermit(Poll, broker.Clock);
         OwnIds = new OwnIds(_queues, broker.Memory);
         Overviews = new OverviewSampler(_queues, Poll, OwnIds, Observe);
         Streams = new OverviewStreams(_queues, this, Overviews, History);
@@ -170,7 +172,10 @@ public sealed class NodeMonitor
 
     /// <summary>Whether this node may be stopped, by replies that are at most a second old.</summary>
     public async Task<bool> MayStopAsync() =>
-        (await Poll.GetAsync(TimeSpan.FromSeconds(1), CancellationToken.None)).Reserve.WhyNotStop() is null;
+        (await Poll.GetAsync(ClusterPoll.MaxAgeForStop, CancellationToken.None)).Reserve.WhyNotStop() is null;
+
+    /// <summary>Like <see cref="MayStopAsync"/>, but no other node gets this permit until this node has stopped.</summary>
+    public Task<bool> TryTakeStopPermitAsync() => _stopPermit.TryTakeAsync();
 
     /// <summary>The ports that accept connections now. AMQP and MQTT are closed while the node serves no clients.</summary>
     public IEnumerable<OpenPort> OpenPorts() =>
@@ -229,6 +234,7 @@ public sealed class NodeMonitor
             RewrittenFiles: loss is { AgeMs: < NodeProblems.RewrittenFilesMs } ? loss.Text : null)
         {
             Links = DescribeLinks(),
+            IsAboutToStop = _stopPermit.IsAnnounced,
             StartFault = FindStartFault(),
             FolderFault = FindFolderFault(),
             RecentCrashes = CountRecentCrashes(),
@@ -315,6 +321,9 @@ internal sealed record NodeFacts(
     string? MissingFiles = null, string? RewrittenFiles = null)
 {
     public LinkHealth[]? Links { get; init; }
+
+    /// <inheritdoc cref="StopPermit.IsAnnounced"/>
+    public bool IsAboutToStop { get; init; }
 
     /// <summary>Why the node would not start again; null if it would.</summary>
     public string? StartFault { get; init; }

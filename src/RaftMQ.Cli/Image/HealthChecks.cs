@@ -93,9 +93,11 @@ internal static class HealthChecks
 
     private static async Task<LocalStatus> AskUntilReadyAsync(string path, Check check, CancellationToken cancellation)
     {
+        // The caller of a check that waits is going to stop the node. So it needs the permit, and not only an answer.
+        bool takesPermit = check is { IsAboutStop: true, Waits: true };
         while (true)
         {
-            LocalStatus? status = await StatusSocket.AskAsync(path, cancellation);
+            LocalStatus? status = await StatusSocket.AskAsync(takesPermit ? StatusSocket.PathForStop(path) : path, cancellation);
             if (status is not null && (check.IsAboutStop ? status.MayStop : status.WhyNotReady is null))
             {
                 return status;
@@ -103,7 +105,9 @@ internal static class HealthChecks
 
             if (status is null && (!check.Waits || check.IsAboutStop))
             {
-                throw Failed($"no node runs in this container: nothing responds at {path}");
+                throw Failed(takesPermit && await StatusSocket.AskAsync(path, cancellation) is not null
+                    ? $"cannot connect to {StatusSocket.PathForStop(path)}; run this command as the node's user, or as root"
+                    : $"no node runs in this container: nothing responds at {path}");
             }
 
             if (!check.Waits)

@@ -5,6 +5,9 @@ namespace RaftMQ.Monitoring.Status;
 /// <summary>Asks all members how they are. Concurrent callers share one round, so clients cannot flood the other nodes.</summary>
 internal sealed class ClusterPoll
 {
+    /// <summary>The oldest round by which a node answers whether it may stop.</summary>
+    public static readonly TimeSpan MaxAgeForStop = TimeSpan.FromSeconds(1);
+
     /// <summary>How long a round waits for a member that hangs or is cut off.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(800);
 
@@ -44,6 +47,9 @@ internal sealed class ClusterPoll
 
         return Latest;
     }
+
+    /// <summary>Returns the result of a round that begins after this call, however coarse the clock is.</summary>
+    public Task<ClusterSurvey> GetNewAsync() => GetAsync(TimeSpan.MinValue, CancellationToken.None);
 
     /// <summary>Also asks through the leader if the direct link fails, so that all nodes come to the same answer.</summary>
     private async Task<NodeFacts?> AskAsync(uint node)

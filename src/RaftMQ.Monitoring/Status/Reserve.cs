@@ -134,7 +134,7 @@ internal sealed class Reserve
     private Cause? WhyNoMajority(uint[] voters, uint lost)
     {
         uint[] rest = [.. voters.Where(voter => voter != lost)];
-        int left = LargestGroupOf([.. rest.Where(voter => FaultOf(voter) is null)]);
+        int left = LargestGroupOf([.. rest.Where(voter => WhyNotCounted(voter) is null)]);
         if (left >= MajorityOf(voters))
         {
             return null;
@@ -144,7 +144,7 @@ internal sealed class Reserve
             + (voters.Length == 1 ? "is needed" : "are needed");
         Cause[] faults =
         [
-            .. rest.Select(FaultOf).OfType<Cause>(),
+            .. rest.Select(WhyNotCounted).OfType<Cause>(),
             .. _brokenLinks.Where(link => rest.Contains(link.From) && rest.Contains(link.To)),
         ];
         return faults is [] ? new Cause(count, AddVoter) : Join(count, faults);
@@ -179,6 +179,11 @@ internal sealed class Reserve
 
     private bool AreConnected(uint one, uint other) =>
         !_brokenLinks.Any(link => (link.From, link.To) == (one, other) || (link.From, link.To) == (other, one));
+
+    /// <summary>Why a voter does not count for the majority that remains; null if it counts.</summary>
+    private Cause? WhyNotCounted(uint voter) => FaultOf(voter) ?? (_survey.Facts[voter].IsAboutToStop
+        ? new Cause($"node {voter} is about to stop", $"wait until node {voter} is back")
+        : null);
 
     /// <summary>Why the cluster cannot rely on a voter to store new entries; null if it can.</summary>
     private Cause? FaultOf(uint voter)

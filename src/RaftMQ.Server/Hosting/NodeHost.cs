@@ -42,6 +42,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     private IDisposable? _history;
     private IDisposable? _problemWatch;
     private StatusSocket? _status;
+    private StatusSocket? _stopPermits;
     private ClientListener? _listener;
     private ClientListener? _metricsListener;
 
@@ -146,8 +147,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
             ListenLog.Write(_logger, _plan, open);
         }
 
-        _status = _plan.StatusSocket is null ? null
-            : StatusSocket.Open(_plan.StatusSocket, () => LocalStatus.OfAsync(Monitor, _plan.Listeners), _logger);
+        OpenStatusSockets();
     }
 
     /// <summary>Opens the journal. Call this when the data folder is free, so that the journal misses no entry.</summary>
@@ -219,8 +219,22 @@ internal sealed partial class NodeHost : IAsyncDisposable
         using IDisposable? export = _export, metrics = _metrics, history = _history, heapWatch = _heapWatch, openId = _openId;
         using IDisposable? problemWatch = _problemWatch;
         await using ClientListener? listener = _listener, metricsListener = _metricsListener;
-        using StatusSocket? status = _status;
+        using StatusSocket? status = _status, stopPermits = _stopPermits;
         await Task.WhenAll(Protocols.Select(protocol => protocol.DisposeAsync().AsTask()));
+    }
+
+    private void OpenStatusSockets()
+    {
+        if (_plan.StatusSocket is not { } path)
+        {
+            return;
+        }
+
+        _status = StatusSocket.Open(path, () => StatusAsync(Monitor.MayStopAsync()), _logger);
+        _stopPermits = _status is null ? null : StatusSocket.Open(
+            StatusSocket.PathForStop(path), () => StatusAsync(Monitor.TryTakeStopPermitAsync()), _logger, isPrivate: true);
+
+        async Task<LocalStatus> StatusAsync(Task<bool> mayStop) => LocalStatus.Of(Monitor, _plan.Listeners, await mayStop);
     }
 
     private Task StopProtocolsAsync() => Task.WhenAll(Protocols.Select(protocol => protocol.StopAsync(ListenerStopTimeout)));

@@ -19,8 +19,9 @@ internal sealed partial class StatusSocket : IDisposable
     }
 
     /// <summary>Opens the socket. A failure is only a warning, because the node serves its clients without it.</summary>
+    /// <param name="isPrivate">Whether only the node's user and root may connect.</param>
     /// <returns>Null if the socket cannot be opened.</returns>
-    public static StatusSocket? Open(string path, Func<Task<LocalStatus>> status, ILogger logger)
+    public static StatusSocket? Open(string path, Func<Task<LocalStatus>> status, ILogger logger, bool isPrivate = false)
     {
         var opened = new StatusSocket();
         try
@@ -31,7 +32,8 @@ internal sealed partial class StatusSocket : IDisposable
             if (!OperatingSystem.IsWindows())
             {
                 // A health check may run as another user than the node. To connect, a user needs the permission to write.
-                File.SetUnixFileMode(path, UnixFileMode.UserWrite | UnixFileMode.GroupWrite | UnixFileMode.OtherWrite);
+                UnixFileMode others = isPrivate ? UnixFileMode.None : UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
+                File.SetUnixFileMode(path, UnixFileMode.UserWrite | others);
             }
         }
         catch (Exception failure) when (
@@ -45,6 +47,12 @@ internal sealed partial class StatusSocket : IDisposable
         _ = opened.RespondToAllAsync(status);
         return opened;
     }
+
+    /// <summary>
+    /// The path of a second socket, where <see cref="LocalStatus.MayStop"/> is a permit that only one node gets at a time. That
+    /// socket is private, because its caller makes other nodes wait.
+    /// </summary>
+    public static string PathForStop(string path) => path + ".stop";
 
     /// <summary>Asks the node that listens on a socket.</summary>
     /// <returns>Null if no node responds.</returns>
@@ -122,7 +130,7 @@ internal sealed record LocalStatus(
     /// <summary>Whether the cluster can do without this node now.</summary>
     public bool MayStop { get; init; }
 
-    public static async Task<LocalStatus> OfAsync(NodeMonitor monitor, IEnumerable<Listener> listeners) => new(
+    public static LocalStatus Of(NodeMonitor monitor, IEnumerable<Listener> listeners, bool mayStop) => new(
         ProgramVersion.Number,
         monitor.WhyNotReady() is { } problem ? problem.What ?? problem.Reason.Title : null,
         monitor.Space.IsFull,
@@ -130,7 +138,7 @@ internal sealed record LocalStatus(
         [.. listeners.Select(each => new LocalListener(each.Scheme, $"{each.Address.Address}", each.Address.Port))],
         monitor.Cluster)
     {
-        MayStop = await monitor.MayStopAsync(),
+        MayStop = mayStop,
     };
 }
 

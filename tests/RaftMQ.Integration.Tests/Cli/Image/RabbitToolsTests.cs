@@ -92,6 +92,22 @@ public sealed class RabbitToolsTests : IDisposable
     }
 
     [Fact]
+    public async Task The_hook_of_a_pod_waits_for_the_permit_to_stop_and_not_for_the_answer()
+    {
+        const string Hook = "rabbitmqctl await_online_quorum_plus_one";
+        _status = _status with { MayStop = true };
+        (await FailureOfAsync(Hook)).ShouldContain("as the node's user");
+        using StatusSocket? permits = StatusSocket.Open(
+            StatusSocket.PathForStop(_path), () => Task.FromResult(_status with { MayStop = ++_questions == 2 }),
+            NullLogger.Instance, isPrivate: true);
+
+        await RunAsync("rabbitmqctl check_if_node_is_quorum_critical");
+        _questions.ShouldBe(0);
+        await RunAsync(Hook);
+        _questions.ShouldBe(2);
+    }
+
+    [Fact]
     public async Task A_waiting_command_fails_at_its_timeout()
     {
         _status = _status with { WhyNotReady = "no leader" };

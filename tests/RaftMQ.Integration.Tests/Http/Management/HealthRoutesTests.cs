@@ -1,6 +1,7 @@
 using System.Text.Json;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
+using RaftMQ.Monitoring;
 using RaftMQ.Monitoring.Status;
 using RaftMQ.Node;
 using RaftMQ.Queues.Limits;
@@ -128,6 +129,53 @@ public sealed class HealthRoutesTests
         Overview overview = await OverviewOfAsync(cluster.Nodes[^1]);
         overview.Reserve.Where(answer => !answer.MayStop).Select(answer => answer.Node).ShouldBe([1u]);
         overview.Problems.ShouldHaveSingleItem().Text.ShouldBe("node 1 would not start again: tls.key is missing");
+    }
+
+    [Theory]
+    [InlineData("vvv", 1)]
+    [InlineData("vvv", 3)]
+    [InlineData("vvvvv", 2)]
+    public async Task Only_one_node_has_the_permit_to_stop_although_all_were_told_that_they_may(string members, int first)
+    {
+        await using ReportedCluster cluster = await ReportedCluster.StartAsync(members);
+        (await Task.WhenAll(cluster.Nodes.Select(node => node.Monitor.MayStopAsync()))).ShouldAllBe(mayStop => mayStop);
+
+        (await cluster[first].Monitor.TryTakeStopPermitAsync()).ShouldBeTrue();
+
+        bool[] permits = await Task.WhenAll(cluster.Nodes.Select(node => node.Monitor.TryTakeStopPermitAsync()));
+        permits.ShouldBe(cluster.Nodes.Select(node => node == cluster[first]));
+    }
+
+    [Fact]
+    public async Task A_node_with_the_permit_to_stop_does_not_count_for_the_majority()
+    {
+        await using ReportedCluster cluster = await ReportedCluster.StartAsync("vvv");
+
+        (await cluster[2].Monitor.TryTakeStopPermitAsync()).ShouldBeTrue();
+
+        (await cluster[1].Get(Checks + "node-is-quorum-critical")).Status.ShouldBe(503);
+        (await cluster[2].Get(Checks + "node-is-quorum-critical")).Status.ShouldBe(200);
+    }
+
+    [Fact]
+    public async Task Of_two_nodes_that_announce_their_stop_together_the_lower_id_gets_the_permit()
+    {
+        await using ReportedCluster cluster = await ReportedCluster.StartAsync("vvv");
+        NodeMonitor[] both = [cluster[1].Monitor, cluster[2].Monitor];
+        await Task.WhenAll(both.Select(node => node.MayStopAsync()));
+        var replies = new TaskCompletionSource();
+        cluster.BeforeReply = replies.Task;
+        Task<bool>[] first = [.. both.Select(node => node.TryTakeStopPermitAsync())];
+        replies.SetResult();
+        (await Task.WhenAll(first))[1].ShouldBeFalse();
+
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                (await both[1].TryTakeStopPermitAsync()).ShouldBeFalse();
+                return await both[0].TryTakeStopPermitAsync();
+            },
+            () => "no node gets the permit");
     }
 
     [Fact]
@@ -368,6 +416,9 @@ public sealed class HealthRoutesTests
 
         public Func<int, int, bool> CanAsk { get; set; } = (_, _) => true;
 
+        /// <summary>Delays the replies after they were made.</summary>
+        public Task BeforeReply { get; set; } = Task.CompletedTask;
+
         public Service this[int id] => Nodes[id - 1];
 
         public static async Task<ReportedCluster> StartAsync(string suffrages)
@@ -385,9 +436,14 @@ public sealed class HealthRoutesTests
                     Membership = new Membership(members),
                     UnderstoodByLinked = members.ToDictionary(member => member.Node, _ => ClusterVersions.OfThisProgram),
                 };
-                node.Broker.Peers.Send = async (to, question, _) => cluster.CanAsk((int)id.Value, (int)to.Value)
-                    ? await cluster[(int)to.Value].Broker.Peers.RespondAsync(question)
-                    : ReadOnlyMemory<byte>.Empty;
+                node.Broker.Peers.Send = async (to, question, _) =>
+                {
+                    ReadOnlyMemory<byte> reply = cluster.CanAsk((int)id.Value, (int)to.Value)
+                        ? await cluster[(int)to.Value].Broker.Peers.RespondAsync(question)
+                        : ReadOnlyMemory<byte>.Empty;
+                    await cluster.BeforeReply;
+                    return reply;
+                };
                 cluster.Nodes.Add(node);
             }
 
