@@ -49,6 +49,11 @@ internal static class BacklogCommand
             {
                 throw new BenchFailedException($"the step {step} needs an ordinary queue; choose another --kind");
             }
+
+            if (step is BacklogStep.Drain && kind is BacklogKind.Priorities)
+            {
+                throw new BenchFailedException($"the step {step} checks the order of arrival; choose another --kind");
+            }
         }
     }
 }

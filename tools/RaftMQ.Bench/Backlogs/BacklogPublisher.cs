@@ -21,8 +21,20 @@ internal enum BacklogKind
     /// <summary>Through a topic exchange, with a routing key for each of 100,000 devices.</summary>
     Devices,
 
+    /// <summary>Through a topic exchange, with a random UUID in each routing key.</summary>
+    Ids,
+
+    /// <summary>As <see cref="Routed"/>, with eleven random priorities.</summary>
+    Priorities,
+
+    /// <summary>As <see cref="Routed"/>, into two queues.</summary>
+    FanOut,
+
     /// <summary>As <see cref="Routed"/>, into a queue where they expire at once.</summary>
     DeadLetters,
+
+    /// <summary>As <see cref="DeadLetters"/>, but with a routing key as in <see cref="Ids"/>.</summary>
+    DeadIds,
 
     /// <summary>As <see cref="Routed"/>, into a stream.</summary>
     Stream,
@@ -40,6 +52,7 @@ internal sealed class BacklogPublisher(RaftMqCluster cluster, BacklogKind kind)
     private const int BodyBytes = 100;
     private const int Window = 4_000;
     private const int SessionCount = 5_000;
+    private const int MaxPriority = 10;
 
     /// <summary>The broker counts as full if it confirms nothing for this time.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -50,6 +63,9 @@ internal sealed class BacklogPublisher(RaftMqCluster cluster, BacklogKind kind)
 
     /// <summary>Larger than the gap across which the broker merges the ranges of live bodies.</summary>
     private readonly byte[] _otherBody = new byte[300];
+
+    /// <summary>Properties that have only the delivery mode "persistent".</summary>
+    public static ReadOnlySpan<byte> Persistent => [0x10, 0, 2];
 
     private int PublishesPerMessage => kind == BacklogKind.Slow ? 2 : 1;
 
@@ -104,11 +120,18 @@ internal sealed class BacklogPublisher(RaftMqCluster cluster, BacklogKind kind)
         }
 
         string type = kind == BacklogKind.Stream ? "stream" : "classic";
-        connection.Declare(Queue, FieldTable.Of([new("x-queue-type", type)]));
+        connection.Declare(Queue, kind == BacklogKind.Priorities
+            ? FieldTable.Of([new("x-max-priority", (long)MaxPriority)])
+            : FieldTable.Of([new("x-queue-type", type)]));
         connection.Declare("other", FieldTable.Of([new("x-max-length", 1L)]));
         connection.Declare("expiring", FieldTable.Of(
             [new("x-message-ttl", 0L), new("x-dead-letter-exchange", ""), new("x-dead-letter-routing-key", Queue)]));
-        Bind(connection, kind == BacklogKind.DeadLetters ? "expiring" : Queue);
+        Bind(connection, kind is BacklogKind.DeadLetters or BacklogKind.DeadIds ? "expiring" : Queue);
+        if (kind == BacklogKind.FanOut)
+        {
+            connection.Declare("copies");
+            Bind(connection, "copies");
+        }
     }
 
     private ReadOnlySpan<byte> FramesOf(long number)
@@ -119,6 +142,7 @@ internal sealed class BacklogPublisher(RaftMqCluster cluster, BacklogKind kind)
         {
             BacklogKind.Named => Queue,
             BacklogKind.Devices => $"order.device{_random.Next(100_000)}",
+            BacklogKind.Ids or BacklogKind.DeadIds => $"order.{Guid.NewGuid()}",
             BacklogKind.Sessions => $"commands.{number % SessionCount}",
             _ => $"order.step{_random.Next(8)}",
         };
@@ -140,7 +164,8 @@ internal sealed class BacklogPublisher(RaftMqCluster cluster, BacklogKind kind)
         _frames.Octet(0);
         _frames.EndFrame();
 
-        // The only property is the delivery mode "persistent".
-        _frames.Content(AmqpConnection.Channel, [0x10, 0, 2], body, BrokerConnection.MaxFrameBytes);
+        ReadOnlySpan<byte> properties =
+            kind == BacklogKind.Priorities ? [0x18, 0, 2, (byte)_random.Next(MaxPriority + 1)] : Persistent;
+        _frames.Content(AmqpConnection.Channel, properties, body, BrokerConnection.MaxFrameBytes);
     }
 }

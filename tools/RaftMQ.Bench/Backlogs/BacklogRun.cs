@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using RaftMQ.Amqp.Wire;
 using RaftMQ.Bench.Clusters;
 using RaftMQ.Bench.Flows;
 
@@ -13,7 +14,7 @@ internal enum BacklogStep
     /// <summary>All nodes are killed, and start again.</summary>
     Restart,
 
-    /// <summary>The leader is killed. It starts again when another node leads.</summary>
+    /// <summary>The leader is killed. It starts again after a surviving node has confirmed a publish.</summary>
     Kill,
 
     /// <summary>A follower starts with an empty folder, and receives the whole state.</summary>
@@ -38,22 +39,32 @@ internal sealed class BacklogRun(RaftMqCluster cluster, string program, BacklogK
     private int _node;
     private long _messages;
 
+    private IEnumerable<int> RunningNodes => cluster.AllNodes.Where(node => cluster.ProcessIdOf(node) is not null);
+
     public void Run(long messages, BacklogStep[] steps)
     {
         Measure("Fill", () =>
         {
             _messages = new BacklogPublisher(cluster, kind).Fill(messages);
-            return _messages < messages ? $"full at {_messages:N0} messages" : $"{_messages:N0} messages";
+            string count = _messages < messages ? $"full at {_messages:N0} messages" : $"{_messages:N0} messages";
+            return $"{count}, {(double)ChargedBytes() / _messages:F1} bytes each";
         });
         foreach (BacklogStep step in steps)
         {
-            Measure($"{step}", () => Execute(step));
+            if (step == BacklogStep.Kill)
+            {
+                KillLeader();
+            }
+            else
+            {
+                Measure($"{step}", () => Execute(step));
+            }
         }
     }
 
     private void Measure(string name, Func<string> step)
     {
-        foreach (int node in cluster.AllNodes)
+        foreach (int node in RunningNodes)
         {
             // This value resets the peak of resident memory (proc(5)).
             File.WriteAllText($"/proc/{cluster.ProcessIdOf(node)}/clear_refs", "5");
@@ -63,16 +74,15 @@ internal sealed class BacklogRun(RaftMqCluster cluster, string program, BacklogK
         string result = step();
         double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
         cluster.RequireRunningNodes();
-        long peakBytes = cluster.AllNodes.Max(node => NodeMeter.PeakResidentBytes(cluster, node));
+        long peakBytes = RunningNodes.Max(node => NodeMeter.PeakResidentBytes(cluster, node));
         Console.WriteLine(
-            $"{name,-8} {seconds,6:F1} s  peak {peakBytes >> 20,4} MiB  charged {ChargedBytes() >> 20,4} MiB  {result}");
+            $"{name,-8} {seconds,6:F2} s  peak {peakBytes >> 20,4} MiB  charged {ChargedBytes() >> 20,4} MiB  {result}");
     }
 
     private string Execute(BacklogStep step) => step switch
     {
         BacklogStep.Hoard => Hoard(),
         BacklogStep.Restart => Restart(),
-        BacklogStep.Kill => KillLeader(),
         BacklogStep.Wipe => WipeFollower(),
         BacklogStep.Backup => Backup(),
         BacklogStep.Undo => PurgeAndRestore(),
@@ -105,12 +115,31 @@ internal sealed class BacklogRun(RaftMqCluster cluster, string program, BacklogK
         return "";
     }
 
-    private string KillLeader()
+    /// <summary>Clients wait only for the fail-over. The restart of the killed node is a second figure.</summary>
+    private void KillLeader()
     {
-        cluster.Kill(cluster.WaitUntilCaughtUp(""));
-        cluster.WaitUntil(() => cluster.Leader is not null, "another node leads");
-        cluster.StartAll();
-        return "";
+        const string Probe = "probe";
+        int leader = cluster.WaitUntilCaughtUp("");
+        _node = (leader + 1) % cluster.AllNodes.Count;
+        using var publisher = new AmqpConnection(cluster.AddressOf(_node));
+        publisher.Declare(Probe);
+        publisher.Call(AmqpConnection.Channel, AmqpMethod.ConfirmSelect, AmqpMethod.ConfirmSelectOk, all => all.Octet(0));
+        var content = new FrameWriter();
+        content.Content(AmqpConnection.Channel, BacklogPublisher.Persistent, [0], BrokerConnection.MaxFrameBytes);
+
+        Measure("Kill", () =>
+        {
+            cluster.Kill(leader);
+            publisher.Append(AmqpConnection.PublishMethod(Probe).Span);
+            publisher.Append(content.Written.Span);
+            publisher.WaitFor(AmqpMethod.BasicAck);
+            return "until the first confirm on a surviving node";
+        });
+        Measure("Return", () =>
+        {
+            cluster.StartAll();
+            return "until the killed node is ready again";
+        });
     }
 
     private string WipeFollower()
