@@ -74,14 +74,6 @@ internal static class MixedState
             SendAsync(node, HttpMethod.Post, "exchanges/hash/route?", new { headers = new { h = key } })));
         string views = string.Join('\n', await Task.WhenAll(Views.Select(view => SendAsync(node, HttpMethod.Get, view))));
 
-        // Release 0.3.0 has the counts "unacked" and "acked" twice and in other places, and a default limit for parking.
-        string counts = string.Concat(Regex.Matches(views, "\"(unacked|acked)\":\\d+,"));
-        views = counts + Regex.Replace(views, "\"(held|accepted|unacked|acked)\":\\d+,", "")
-            .Replace("\"maxParked\":10000", "\"maxParked\":null", StringComparison.Ordinal);
-
-        // Release 0.3.0 does not show where a dead letter was published.
-        views = Regex.Replace(views, "(\"firstMs\":\\d+),\"exchange\":\"[^\"]*\",\"routingKey\":\"[^\"]*\"", "$1");
-
         // The traffic of an exchange is counted by each node, and is not part of the state.
         return Regex.Replace(views, "\"(counts|rates)\":{[^}]*},", "") + string.Concat(hashed)
             + await SendAsync(node, HttpMethod.Post, "queues/log/read?", new { reader = "audit" });

@@ -15,7 +15,7 @@ public sealed class UpgradeTests : IDisposable
     private const int Voters = 3;
     private const int Standby = 4;
     private const int Newcomer = 5;
-    private const int OldVersion = 3;
+    private const int OldVersion = 4;
 
     private static readonly string Old = ProgramOf(OldVersion);
     private static readonly string New = ProgramUnderTest.Executable;
@@ -96,6 +96,7 @@ public sealed class UpgradeTests : IDisposable
     [Theory(Explicit = true)]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(3)]
     public async Task An_older_cluster_stops_and_starts_with_the_new_program(int version)
     {
         await FormAsync(ProgramOf(version));
@@ -316,7 +317,7 @@ public sealed class UpgradeTests : IDisposable
             await _cluster.OperateAsync(leader, ["add", $"{Newcomer}", .. _cluster.AddressesOf(Newcomer)]);
 
         exitCode.ShouldBe(6);
-        output.ShouldContain(Wording.Of($"node {Newcomer} supports ", "ChangeRefusalText.cs") + "versions 2 to 3");
+        output.ShouldContain(Wording.Of($"node {Newcomer} supports ", "ChangeRefusalText.cs") + $"versions 1 to {OldVersion}");
     }
 
     private Task UntilLoggedAsync(int id, params string[] parts) => Eventually.TrueAsync(
