@@ -205,7 +205,7 @@ internal sealed class ConsumerLink : OutgoingLink, IConsumer
             return base.NextTag(delivery);
         }
 
-        if (delivery.Group != 0 && Broker.Features.ContinuesGroups)
+        if (delivery.Group != 0)
         {
             Groups ??= new UncommittedGroups(this);
         }

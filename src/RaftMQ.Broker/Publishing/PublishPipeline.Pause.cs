@@ -88,7 +88,7 @@ internal sealed partial class PublishPipeline
 
     private ValueTask<Retry> ChooseRetryAsync(PausedPublishes paused, RetryPace pace)
     {
-        bool isWorker = _session.Features.HasHeadroom && Inputs > 0;
+        bool isWorker = Inputs > 0;
         int wanted = _reporter.CountWanted(Math.Min(paused.Count, isWorker ? RetryPace.MaxOfWorker : 1));
         var check = new SpaceCheck(_session, paused.Sizes(wanted), Held.AcceptsAfter(_reporter.Reported), isWorker)
         {

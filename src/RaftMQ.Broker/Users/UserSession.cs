@@ -13,8 +13,6 @@ public sealed class UserSession(BrokerSession session)
         _ => AdminGuard.Stored,
     };
 
-    private AdminGuard GuardInLog => session.Features.GuardsAdmins ? Guard : AdminGuard.None;
-
     /// <summary>Whether this node has the built-in guest, and lets it log in from at least one address.</summary>
     public bool HasBuiltInGuest(Accounts accounts) => Guard == AdminGuard.StoredOrGuest && !accounts.HasHadGuest;
 
@@ -103,7 +101,7 @@ public sealed class UserSession(BrokerSession session)
         var set = new SetUser(name, condition)
         {
             Role = changes.Role,
-            Guard = mayDemote ? GuardInLog : AdminGuard.None,
+            Guard = mayDemote ? Guard : AdminGuard.None,
             Tags = changes.Tags,
             RemovesTags = changes.RemovesTags && former?.Tags is not null,
             Limits = changes.Limits,
@@ -135,7 +133,7 @@ public sealed class UserSession(BrokerSession session)
     {
         RequireAdminLeft(await GetAccountsAsync(), losing: [name]);
         await GetAccountsToChangeAsync(name);
-        await session.ExecuteAsync(new DeleteUser(name) { Guard = GuardInLog }, name);
+        await session.ExecuteAsync(new DeleteUser(name) { Guard = Guard }, name);
     }
 
     /// <summary>Sets what a user may do in a virtual host. A pattern that is not a valid regular expression is refused.</summary>

@@ -51,7 +51,7 @@ public sealed class EarlierImports
             .Where(bytes => bytes.Length == sizeof(ulong)).Select(bytes => BinaryPrimitives.ReadUInt64LittleEndian(bytes))];
     }
 
-    /// <summary>Stores what this node has imported, unless its record has that already. Needs cluster version 4.</summary>
+    /// <summary>Stores what this node has imported, unless its record has that already.</summary>
     /// <returns>Whether the record has changed.</returns>
     /// <exception cref="ProblemException">The cluster is unavailable or full.</exception>
     public async Task<bool> RecordAsync(IReadOnlySet<ulong> fingerprints)

@@ -41,21 +41,12 @@ public sealed class VirtualHostSession(BrokerSession session)
     /// <returns>Whether the virtual host is new.</returns>
     public async Task<bool> SetAsync(string name, VirtualHostChanges changes, string? key = null)
     {
-        // A node of the last release cannot read a protection, and no virtual host has one yet.
-        bool knowsProtection = changes.IsProtected is null
-            || await session.ReadAsync(state => state.Features.ProtectsVirtualHosts);
-        if (!knowsProtection && changes.IsProtected == true)
-        {
-            throw new ProblemException(Problem.Of(
-                Reason.BadValue, "protection from deletion needs cluster version 4", "finish the upgrade of all nodes first"));
-        }
-
         var create = new CreateVirtualHost(Utf8Text.Of(name))
         {
             DefaultQueueType = changes.DefaultQueueType,
             Description = changes.Description,
             Tags = changes.Tags,
-            IsProtected = knowsProtection ? changes.IsProtected : null,
+            IsProtected = changes.IsProtected,
         };
         RequestResult reply = (await session.ExecuteAsync(create, OfVirtualHost(name), key)).Reply;
         if (reply is { Declared.IsNew: true, IsDuplicate: false }

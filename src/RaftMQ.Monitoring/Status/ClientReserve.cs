@@ -44,7 +44,6 @@ internal sealed class ClientReserve(IReadOnlyDictionary<uint, NodeFacts> healthy
 
     private static OverviewProblem? TooFewConnections(uint voter, NodeFacts lost, Dictionary<uint, NodeFacts> rest)
     {
-        // A node of the last release does not tell its room.
         long room = rest.Values.Where(facts => lost.LacksNameInCertificate || !facts.LacksNameInCertificate)
             .Sum(facts => facts.ConnectionRoom ?? int.MaxValue);
         if (room >= lost.Connections)

@@ -274,7 +274,7 @@ internal sealed class Publishes : IPublishListener, IDisposable
 
     /// <summary>A bridge of MQTT 3 gets an acknowledgement even for a refused message. So the message must not vanish.</summary>
     private bool GoesToTrash(in PublishPacket packet, MqttException refusal) => _connection.IsBridge && packet.Qos > 0
-        && !CanTell(new Pending(packet.PacketId, packet.Qos), refusal) && Session.Features.TrashesDrops;
+        && !CanTell(new Pending(packet.PacketId, packet.Qos), refusal);
 
     /// <summary>Resolves a topic alias, or sets it (§3.3.2.3.4).</summary>
     private ReadOnlySpan<byte> TopicOf(in PublishPacket packet)

@@ -59,7 +59,7 @@ internal sealed class StatusReports(
             leads ? capacity.RefusalOfPublish(0) ?? default : (RequestOutcome.Replied, memory.Shortage),
             !leads && context.NowMs - _awaitedMs < WaitPauseMs, idle.ReportsIdle,
             lostRuns.EndedNode,
-            _suspect != 0 && context.Machine.Features.NamesEndedProcess ? peers.EndedProcessOf(new NodeId(_suspect)) : null,
+            _suspect != 0 ? peers.EndedProcessOf(new NodeId(_suspect)) : null,
             context.Clock.IsSet,
             !leads && context.Stalls.Current != Stall.None);
         if (context.NowMs >= _nextMs || status != _sent || lostRuns.Contacts.HasUrgentConfirmation)

@@ -11,8 +11,6 @@ internal sealed partial class NodeStartup
     /// <summary>How often an import runs if other nodes change the cluster between its validation and its end.</summary>
     private const int MaxImports = 3;
 
-    private static readonly TimeSpan VersionPollInterval = TimeSpan.FromMilliseconds(100);
-
     /// <summary>Whether the import runs on a copy of the state, and nothing is logged.</summary>
     private bool IsCheck { get; init; }
 
@@ -44,7 +42,7 @@ internal sealed partial class NodeStartup
             // An older release has imported this file. Record that, in case that somebody names the file later.
             mode = StartImport.Nothing;
         }
-        else if (definitions.IsOnlyForNewCluster && session.Features.RecordsImports)
+        else if (definitions.IsOnlyForNewCluster)
         {
             // With this empty record, the next start completes an import that was interrupted.
             await RecordAsync(session, earlier, new ChangedDefinitions(mode, new HashSet<ulong>()), cancellation);
@@ -61,25 +59,15 @@ internal sealed partial class NodeStartup
             await ImportAsync(session, file, changes, cancellation);
         }
 
-        if (IsCheck)
+        if (!IsCheck)
         {
-            return;
+            await RecordAsync(session, earlier, changes, cancellation);
         }
-
-        // During a rolling upgrade, the node serves its clients while the record waits for the last node.
-        bool canRecord = session.Features.RecordsImports;
-        Task recording = RecordAsync(session, earlier, changes, cancellation);
-        await (canRecord ? recording : Task.CompletedTask);
     }
 
     private async Task RecordAsync(
         BrokerSession session, EarlierImports earlier, ChangedDefinitions changes, CancellationToken cancellation)
     {
-        while (!session.Features.RecordsImports)
-        {
-            await Task.Delay(VersionPollInterval, TimeProvider.System, cancellation);
-        }
-
         try
         {
             // The protection comes first, because no start imports a recorded virtual host again.

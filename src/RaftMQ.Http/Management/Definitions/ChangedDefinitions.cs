@@ -69,7 +69,7 @@ public sealed class ChangedDefinitions(StartImport mode, IReadOnlySet<ulong> kno
     /// </summary>
     public bool IsFileInherited { get; private set; }
 
-    /// <summary>The virtual hosts that get their protection from deletion once the cluster has version 4.</summary>
+    /// <summary>The virtual hosts whose protection from deletion an older release has ignored.</summary>
     public HashSet<string> HostsToProtect { get; } = [];
 
     /// <summary>Whether an earlier start has accepted the item that <see cref="Includes"/> has just seen.</summary>

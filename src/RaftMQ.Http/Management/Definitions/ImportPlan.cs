@@ -293,12 +293,6 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
         ManagementFields metadata = fields.Object("metadata");
         VirtualHostChanges changes = VirtualHostRoutes.Read(item.Name, fields, warning => Notes.Warn(item, warning));
         CheckOtherFields(item, metadata, HostFields);
-        if (changes.IsProtected == true && !session.Features.ProtectsVirtualHosts)
-        {
-            changes = changes with { IsProtected = null };
-            DeferProtection(item);
-        }
-
         host.DefaultQueueType = changes.DefaultQueueType ?? host.DefaultQueueType;
         if (isNew)
         {
@@ -310,19 +304,6 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
             await session.VirtualHosts.SetAsync(host.Name, changes);
             host.Id = (await session.VirtualHosts.GetAsync(host.Name)).Id;
         }));
-    }
-
-    private void DeferProtection(ImportItem item)
-    {
-        if (Changes is not null)
-        {
-            Changes.HostsToProtect.Add(item.Name);
-            return;
-        }
-
-        Notes.Unsupported(
-            item with { Kind = "field of vhost" },
-            "protection from deletion needs cluster version 4; finish the upgrade of all nodes first");
     }
 
     private void CheckGlobalParameter(ImportItem item, ManagementFields fields)

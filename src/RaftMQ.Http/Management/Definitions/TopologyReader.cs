@@ -212,15 +212,14 @@ internal sealed class TopologyReader
     }
 
     /// <summary>Such a queue has RaftMQ's own arguments if an AMQP client has declared it again.</summary>
-    private QueueDeclaration WithPresets(QueueDeclaration declaration)
+    private static QueueDeclaration WithPresets(QueueDeclaration declaration)
     {
-        var layers = new SettingLayers(QueueDeclaration.WithPresets(declaration.Type));
-        layers = _plan.Session.Features.RedeclaresOwnArguments ? layers.After(declaration, out _) : layers;
+        SettingLayers layers = new SettingLayers(QueueDeclaration.WithPresets(declaration.Type)).After(declaration, out _);
         if (DifferenceOf(layers.Declaration, declaration) is { } difference)
         {
             throw ImportPlan.Invalid(
-                $"a queue with {DefinitionExport.Presets} must be durable, and may have only its type and, from cluster "
-                + $"version 4 on, valid arguments that only RaftMQ knows ({difference})",
+                $"a queue with {DefinitionExport.Presets} must be durable, and may have only its type and valid arguments "
+                + $"that only RaftMQ knows ({difference})",
                 $"use {QueueJson.Overrides} for its settings");
         }
 

@@ -35,16 +35,6 @@ public sealed class VirtualHostTests
     }
 
     [Fact]
-    public async Task A_protection_is_refused_while_a_node_of_the_last_release_may_be_a_member()
-    {
-        await using var service = new Service(await TestCluster.StartAsync(
-            configure: node => node with { Replica = node.Replica with { Understands = new(1, 3) } }));
-
-        (await service.Put("/v1/vhosts/h?protected=true")).Reason.ShouldBe("bad-value");
-        (await service.Put("/v1/vhosts/h?protected=false")).Status.ShouldBe(201);
-    }
-
-    [Fact]
     public async Task Virtual_hosts_are_created_listed_and_deleted()
     {
         await using Service service = await Service.StartAsync();

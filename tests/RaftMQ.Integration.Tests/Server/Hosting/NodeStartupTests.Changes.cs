@@ -135,16 +135,13 @@ public sealed partial class NodeStartupTests
     [SlowFact]
     public async Task An_older_cluster_gets_only_missing_topology_until_its_upgrade_is_recorded()
     {
-        ClusterVersions newest = _versions;
-        _versions = new(1, 3);
-        await ImportAndChangeAsync();
-        foreach (ClusterVersions versions in (ClusterVersions[])[_versions, newest])
+        await ImportAndChangeAsOlderReleaseAsync(Shop);
+        _root.Write("d.json", Shop);
+        await using (RunningNode node = await StartedAsync(Definitions))
         {
-            _versions = versions;
-            await using RunningNode node = await StartedAsync(Definitions);
             await ShouldKeepChangesAsync(node);
             (await HasAsync(node, "bindings/%2F/e/amq.fanout/q/jobs/~")).ShouldBeTrue();
-            await (versions == newest ? node.Log.UntilLine(Wording.Of("later starts import only")) : Task.CompletedTask);
+            await node.Log.UntilLine(Wording.Of("later starts import only"));
         }
 
         _root.Write("d.json", Shop.Replace("\"management\"", "\"monitoring\""));
@@ -160,16 +157,10 @@ public sealed partial class NodeStartupTests
     [InlineData("false")]
     public async Task An_upgraded_cluster_protects_the_virtual_hosts_of_its_file(string skipsUnchanged)
     {
-        ClusterVersions newest = _versions;
-        _versions = new(1, 3);
+        await ImportAndChangeAsOlderReleaseAsync("""{"vhosts": [{"name": "safe"}],""" + Shop[1..]);
         _root.Write("etc/rabbitmq/rabbitmq.conf", "definitions.skip_if_unchanged = " + skipsUnchanged);
         _root.Write("d.json", """{"vhosts": [{"name": "safe", "metadata": {"protected_from_deletion": true}}],""" + Shop[1..]);
-        await using (RunningNode old = await StartedAsync(Definitions))
-        {
-            (await HasAsync(old, "queues/%2F/jobs")).ShouldBeTrue();
-        }
 
-        _versions = newest;
         await using RunningNode node = await StartedAsync(Definitions);
         await node.Log.UntilLine(Wording.Of("later starts import only"));
 
@@ -183,11 +174,8 @@ public sealed partial class NodeStartupTests
     [InlineData("amq.fanout", "missing", false)]
     public async Task The_file_of_an_upgrade_stops_no_later_start(string old, string replacement, bool isImported)
     {
-        ClusterVersions newest = _versions;
-        _versions = new(1, 3);
-        await ImportAndChangeAsync();
+        await ImportAndChangeAsOlderReleaseAsync(Shop);
         _root.Write("d.json", Shop.Replace(old, replacement));
-        _versions = newest;
         await using (RunningNode upgraded = await StartedAsync(Definitions))
         {
             await upgraded.Log.UntilLine(Wording.Of("later starts import only"));
@@ -225,15 +213,8 @@ public sealed partial class NodeStartupTests
     [SlowFact]
     public async Task A_file_that_is_named_only_after_an_upgrade_undoes_no_change()
     {
-        ClusterVersions newest = _versions;
-        _versions = new(1, 3);
+        await ImportAndChangeAsOlderReleaseAsync(Shop);
         _root.Write("etc/rabbitmq/definitions.json", Shop);
-        await using (RunningNode old = await StartedAsync())
-        {
-            await ChangeAsync(old);
-        }
-
-        _versions = newest;
         await using (RunningNode upgraded = await StartedAsync())
         {
             await upgraded.Log.UntilLine(Wording.Of("later starts import only"));
@@ -268,6 +249,20 @@ public sealed partial class NodeStartupTests
         _root.Write("d.json", Shop);
         await using RunningNode node = await StartedAsync(Definitions);
         await ChangeAsync(node);
+    }
+
+    /// <summary>Leaves a folder of cluster version 3. Like an import of that release, one over HTTP records nothing.</summary>
+    private async Task ImportAndChangeAsOlderReleaseAsync(string definitions)
+    {
+        ClusterVersions newest = _versions;
+        _versions = new(1, 3);
+        await using (RunningNode node = await StartedAsync())
+        {
+            ((int)await node.SendAsync(HttpMethod.Post, "/api/definitions", "guest:guest", definitions)).ShouldBeLessThan(300);
+            await ChangeAsync(node);
+        }
+
+        _versions = newest;
     }
 
     private async Task<RunningNode> StartedAsync(params string[] variables)
