@@ -1,6 +1,7 @@
 using System.Net;
 using System.Threading.Channels;
 using MQTTnet;
+using MQTTnet.Formatter;
 using MQTTnet.Protocol;
 
 namespace RaftMQ.Cluster.Tests.Upgrades;
@@ -58,6 +59,16 @@ internal static class MqttDevices
         await ConnectAsync(publisher, node, "publisher");
         await publisher.PublishStringAsync("waiting", "one", MqttQualityOfServiceLevel.ExactlyOnce);
         await publisher.PublishStringAsync("retained", "two", MqttQualityOfServiceLevel.ExactlyOnce, retain: true);
+    }
+
+    /// <summary>A client of MQTT 3 names no expiry. The cluster version decides what its session gets.</summary>
+    public static async Task LeaveSessionOfMqtt3Async(Machine node, string id)
+    {
+        using IMqttClient device = new MqttClientFactory().CreateMqttClient();
+        await device.ConnectAsync(
+            OptionsOf(node, id).WithProtocolVersion(MqttProtocolVersion.V311).WithCleanSession(false).Build());
+        await device.SubscribeAsync($"commands/{id}", MqttQualityOfServiceLevel.AtLeastOnce);
+        await device.DisconnectAsync();
     }
 
     public static async Task ResumeSessionAsync(Machine node)

@@ -63,6 +63,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await (await CreateHostAsync("paused")).SendAsync("PUT queues/jobs");
         await (await CreateHostAsync("plain")).SendAsync("PUT queues/inbox", new { deduplicationWindowMs = 1_000 });
         await DeclareDropsAsync(await CreateHostAsync("drops"));
+        await CreateHostAsync("options");
     }
 
     /// <param name="node">The node that gets the requests.</param>
@@ -80,6 +81,11 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await DropUnaskedAsync(new HostClient(cluster, node, "drops"));
         await DeclareAgainAsync(new HostClient(cluster, node, "drops"));
         await SendRefusableAsync(new HostClient(cluster, node, "drops"));
+        await MatchBytesAndPurgeAsync(new HostClient(cluster, node, "options"));
+        await PublishWithOptionsAsync(new HostClient(cluster, node, "options"), $"options-{_retries}");
+        await PackManyPrioritiesAsync(new HostClient(cluster, node, "options"));
+        await MqttDevices.LeaveSessionOfMqtt3Async(cluster.MachineOf(node), $"meter-{_retries}");
+        await hashes.UntilComparedAsync();
     }
 
     /// <summary>Raises the version while due messages wait, and their virtual host is at its limit.</summary>
@@ -245,6 +251,61 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
 
         await hashes.UntilComparedAsync();
         await client.SendAsync("POST queues/grouped/purge");
+    }
+
+    /// <summary>
+    /// The version decides whether a header of bytes matches a binding of text, and whether the trash takes the messages of a
+    /// queue that is not durable.
+    /// </summary>
+    private async Task MatchBytesAndPurgeAsync(HostClient client)
+    {
+        await using IConnection connection = await client.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync();
+        await channel.QueueDeclareAsync("transient", durable: false, exclusive: false, autoDelete: false);
+        await channel.QueueBindAsync("transient", "amq.headers", "", new Dictionary<string, object?> { ["kind"] = "order" });
+        foreach (object kind in (object[])["order", new BinaryTableValue("order"u8.ToArray())])
+        {
+            var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["kind"] = kind } };
+            await channel.BasicPublishAsync("amq.headers", "", mandatory: false, properties, "x"u8.ToArray());
+        }
+
+        await channel.QueuePurgeAsync("transient");
+        await hashes.UntilComparedAsync();
+    }
+
+    /// <summary>The version decides whether a group and a priority act, and whether a known id reaches other queues.</summary>
+    private async Task PublishWithOptionsAsync(HostClient client, string name)
+    {
+        await client.SendAsync($"PUT exchanges/{name}", new { type = "fanout" });
+        await client.SendAsync($"PUT queues/{name}");
+        await client.SendAsync("PUT queues/window", new { deduplicationWindowMs = 60_000 });
+        foreach (string queue in (string[])[name, "window"])
+        {
+            await client.SendAsync($"POST exchanges/{name}/bindings", new { queue });
+        }
+
+        await client.SendAsync($"POST queues/{name}/messages", new { body = "x", group = "customer", priority = 9 });
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            await client.SendAsync($"POST exchanges/{name}/messages", new { body = "x", deduplicationId = name });
+        }
+
+        await hashes.UntilComparedAsync();
+    }
+
+    /// <summary>The version decides whether a queue is packed although its blocks would need more memory.</summary>
+    private async Task PackManyPrioritiesAsync(HostClient client)
+    {
+        const int Priorities = 255, Lists = 9;
+        await client.SendAsync("PUT queues/priorities", new { maxPriority = Priorities });
+        object list = new { messages = Enumerable.Range(0, Priorities).Select(priority => new { body = "x", priority }) };
+        for (int number = 0; number < Lists; number++)
+        {
+            await client.SendAsync("POST queues/priorities/messages", list);
+        }
+
+        await hashes.UntilComparedAsync();
+        await client.SendAsync("POST queues/priorities/purge");
     }
 
     /// <summary>The cost of refusals decides where an entry with many publishes is cut.</summary>
