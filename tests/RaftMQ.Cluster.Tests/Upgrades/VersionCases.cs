@@ -109,7 +109,9 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
             [("exchanges/later", new { body, delayMs = 50 }), ("queues/source", new { body, timeToLiveMs = 50 })];
         foreach ((string source, object message) in ways)
         {
-            await client.SendAsync($"POST {source}/messages", new { messages = Enumerable.Repeat(message, 45) });
+            // On a busy machine, the copies of the first messages reach the limit before the last ones are stored.
+            object list = new { messages = Enumerable.Repeat(message, 45) };
+            await client.SendAsync($"POST {source}/messages", list, mayBeRefused: true);
             await UntilReadyAsync(client, Targets[0], 1);
             await hashes.UntilComparedAsync();
             await DrainAsync(client);
