@@ -20,8 +20,8 @@ public sealed partial class QueueEngine
         _state.Queues.Find(name) is { Role: QueueRole.Session } queue ? SessionInfo.Of(queue) : null;
 
     /// <summary>
-    /// The dormant session that should end because a virtual host lacks a resource; null for none. For messages, bytes and memory,
-    /// it is the largest one, and otherwise the one that is offline longest. Visits all queues.
+    /// The dormant session that should end because a virtual host lacks a resource; null for none. For messages, bytes and
+    /// memory, it is the largest one, and otherwise the one that is offline longest. Visits all queues.
     /// </summary>
     /// <param name="isForDevice">Whether another session or its subscription needs the resource.</param>
     /// <param name="nowMs">The current log time.</param>

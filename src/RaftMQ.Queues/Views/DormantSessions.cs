@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.Views;
 /// <summary>Chooses the MQTT session that gives way when a virtual host is full (src/RaftMQ.Mqtt/README.md#sessions).</summary>
 internal static class DormantSessions
 {
-    /// <summary>Dormant sessions may keep a tenth of a limit. If they have less, they are not the cause of the shortage.</summary>
+    /// <summary>Dormant sessions may keep a tenth of a limit. With less, they are not the cause of a shortage.</summary>
     private const int KeptDivisor = 10;
 
     public static bool IsDormant(Queue queue, long nowMs) => queue is { Claim.OutlivesOwner: true, Owner: 0 }

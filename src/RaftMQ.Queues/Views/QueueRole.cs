@@ -49,8 +49,8 @@ public static class MqttQueues
     public const long NoLimit = EngineLimits.Highest;
 
     /// <summary>
-    /// The <see cref="ClaimQueue.ExpiryMs"/> of an <em>open-ended</em> session, for which nobody has chosen an expiry. A client of
-    /// MQTT 5 names whole seconds, so it cannot ask for this value. An older cluster takes it for ten years.
+    /// The <see cref="ClaimQueue.ExpiryMs"/> of an <em>open-ended</em> session, for which nobody has chosen an expiry. A client
+    /// of MQTT 5 names whole seconds, so it cannot ask for this value. An older cluster takes it for ten years.
     /// </summary>
     public const long OpenEndedMs = EngineLimits.MaxDelayMs - 1;
 

@@ -47,8 +47,8 @@ internal static class DataFolderMove
         {
             string name = Path.GetFileName(file);
             File.Copy(file, Path.Combine(to, name));
-            using IFile copy = target.Open(name);
-            copy.SyncData();
+            using IFile copied = target.Open(name);
+            copied.SyncData();
         }
 
         foreach (string folder in Directory.GetDirectories(from))

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;

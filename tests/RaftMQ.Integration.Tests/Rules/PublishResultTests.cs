@@ -145,7 +145,7 @@ public sealed class PublishResultTests
         private async Task SendListAsync(string target, Batch batch, Publish[] publishes)
         {
             publishes = Array.ConvertAll(publishes, WithoutIdleId);
-            PublishResult[] expected = [.. publishes.Select(publish => model.Publish(publish, mayBePartial: false, isStrict: true))];
+            PublishResult[] expected = [.. publishes.Select(each => model.Publish(each, mayBePartial: false, isStrict: true))];
             string?[] errors = [.. publishes.Zip(expected, ErrorCodeOf)];
 
             Reply reply = await PostAsync(

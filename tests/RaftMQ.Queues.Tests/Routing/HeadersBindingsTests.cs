@@ -47,8 +47,8 @@ public sealed class HeadersBindingsTests
     }
 
     /// <summary>
-    /// The values of one row match each other in RabbitMQ 4.2, and no value of another row. With all bindings on one exchange, the
-    /// index chooses the candidates.
+    /// The values of one row match each other in RabbitMQ 4.2, and no value of another row. With all bindings on one exchange,
+    /// the index chooses the candidates.
     /// </summary>
     [Theory]
     [InlineData(4)]

@@ -338,7 +338,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
         ExchangeType type = through.Settings.Type;
         if (!ModelHashes.IsHash(through.Settings))
         {
-            return [.. all.Where(binding => keys.Any(key => ModelPatterns.Matches(binding, type, key, headers, engine.Features)))];
+            return [.. all.Where(each => keys.Any(key => ModelPatterns.Matches(each, type, key, headers, engine.Features)))];
         }
 
         if (all.DistinctBy(binding => binding.Target).Count() > 1)
