@@ -208,7 +208,7 @@ internal sealed class MigrationRun(RemoteBroker source, RemoteBroker target, Mig
             "the time to live of moved messages starts again");
         _warnings.Add(
             queues.Where(queue => queue.Expiry is not null && queue.Messages != 0),
-            "x-expires deletes the queue at the target with its messages, unless a client uses it in time");
+            "its expiry deletes the queue at the target with its messages, unless a client uses it in time");
 
         // The count may be old, and this warning is about a loss. So an empty queue gets it, too.
         _warnings.Add(

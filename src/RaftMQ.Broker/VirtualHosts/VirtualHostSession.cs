@@ -125,7 +125,10 @@ public sealed class VirtualHostSession(BrokerSession session)
         ImportState UseIn(QueueEngine state) => new(
             DefinitionsOf([]), state.Accounts, state.Limits, resources.ToDictionary(each => each, state.Used),
             state.VirtualHosts().SelectMany(host => resources.Select(resource => (host.Id, Resource: resource)))
-                .ToDictionary(key => key, key => state.Used(key.Id, key.Resource)));
+                .ToDictionary(key => key, key => state.Used(key.Id, key.Resource)),
+            state.VirtualHosts().SelectMany(host => state.TrashOf(host.Id)).Select(entry => entry.Removal)
+                .Where(removal => removal.IsOfWholeQueue).DistinctBy(removal => removal.Queue)
+                .Where(removal => removal.Cause == TrashCause.QueueExpired).Select(removal => removal.Queue).ToHashSet());
     }
 
     /// <summary>
@@ -185,6 +188,7 @@ public sealed record DefinitionSet(
 /// <param name="Definitions">Includes the virtual hosts that are being deleted.</param>
 /// <param name="Used">The amount of each resource that the cluster uses.</param>
 /// <param name="UsedByHost">The amount of each resource that each virtual host uses.</param>
+/// <param name="Expired">The queues whose last deletion was their expiry, as far as the trash remembers.</param>
 public sealed record ImportState(
     DefinitionSet Definitions, Accounts Accounts, EngineLimits Limits, IReadOnlyDictionary<Resource, long> Used,
-    IReadOnlyDictionary<(uint VirtualHost, Resource Resource), long> UsedByHost);
+    IReadOnlyDictionary<(uint VirtualHost, Resource Resource), long> UsedByHost, IReadOnlySet<QueueName> Expired);

@@ -112,8 +112,13 @@ internal sealed class ListedQueue(JsonObject json)
     private static JsonNode? Overridden(JsonObject json, string setting, JsonNode? otherwise) =>
         json[Overrides] is JsonObject overrides && overrides.ContainsKey(setting) ? overrides[setting] : otherwise;
 
-    private static JsonNode? Setting(JsonObject json, string key) =>
-        Field(json, "arguments", "x-" + key) ?? Field(json, "effective_policy_definition", key);
+    /// <summary>Of an argument and a policy, the lower limit applies.</summary>
+    private static JsonNode? Setting(JsonObject json, string key)
+    {
+        JsonNode? argument = Field(json, "arguments", "x-" + key);
+        JsonNode? ofPolicy = Field(json, "effective_policy_definition", key);
+        return Count(argument) is null || Count(ofPolicy) < Count(argument) ? ofPolicy ?? argument : argument;
+    }
 
     /// <summary>RabbitMQ 3 writes an empty table as a list.</summary>
     private static JsonNode? Field(JsonObject json, string table, string key) => (json[table] as JsonObject)?[key];

@@ -89,8 +89,14 @@ internal static class LossRules
             Since = q => q.Deletion!.TimeMs,
             Weight = q => q.Deletion!.What.Count,
             Trash = q => q.Deletion!.What.Trash,
-            Advice = q => q.Deletion!.What.Cause == EventCause.None ? [ShowHistory(q)]
-                : [new("to keep the messages, declare the queue without auto-delete and x-expires"), ShowHistory(q)],
+            Advice = q => q.Deletion!.What switch
+            {
+                { Settings.IsEmpty: false } deleted =>
+                    [new($"to keep the messages, first remove the cause: {deleted.Settings}"), ShowHistory(q)],
+                { Cause: EventCause.OwnerLeft } =>
+                    [new("to keep the messages, do not declare the queue as exclusive"), ShowHistory(q)],
+                _ => [ShowHistory(q)],
+            },
         },
         new("removed", Targets.Queues, (in q) => If(q.Latest(EventKind.Purged) is not null, Notice), Sentences.Purged)
         {

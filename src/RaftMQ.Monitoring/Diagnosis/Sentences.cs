@@ -241,7 +241,7 @@ internal static class Sentences
         DropReason.Purged => "the queue was purged",
         DropReason.Deleted => "a user deleted them",
         DropReason.QueueDeleted => "the queue for which they waited was deleted",
-        DropReason.QueueExpired => "their queue was deleted, because nobody had used it for its expiry time (x-expires)",
+        DropReason.QueueExpired => "their queue was deleted, because nobody had used it for too long",
         DropReason.Unconfirmed => "they were delivered without ack, so those that the consumer had not processed yet are lost",
         DropReason.Replaced => "newer messages with the same key, or newer retained messages, replaced them",
         DropReason.Cancelled => "their publisher cancelled them by their key, or they were wills that were withdrawn",

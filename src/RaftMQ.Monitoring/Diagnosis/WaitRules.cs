@@ -55,7 +55,7 @@ internal static class WaitRules
         Advice = q =>
         [
             .. q.LostPublishes is null ? Array.Empty<AdviceStep>() : [new("let the publisher use confirms")],
-            new("consume messages, or raise the limit", $"queue set {q.Argument} --max-{NearerLimit(q)} N"),
+            RaiseLimit(q),
         ],
     };
 
@@ -248,10 +248,20 @@ internal static class WaitRules
     private static Severity? IsPaused(in Facts q) =>
         If(q.Queue.IsPaused, q.AgeOfFirstMs(MessageState.Ready) >= LongMs ? Warning : Notice);
 
-    private static string NearerLimit(in Facts q) =>
-        q.Settings.MaxBytes is null || (double)q.Waiting / q.Settings.MaxMessages >= (double)q.Counts.Bytes / q.Settings.MaxBytes
-            ? "messages"
-            : "bytes";
+    /// <summary>An override cannot exceed the limit of an operator policy.</summary>
+    private static AdviceStep RaiseLimit(in Facts q)
+    {
+        bool isOfMessages = q.Settings.MaxBytes is null
+            || (double)q.Waiting / q.Settings.MaxMessages >= (double)q.Counts.Bytes / q.Settings.MaxBytes;
+        QueueSetting limit = isOfMessages ? QueueSetting.MaxMessages : QueueSetting.MaxBytes;
+        if (q.Queue.Layers.OperatorPolicy is { } policy && policy.Settings.ApplyTo(new())[limit] <= q.Settings[limit])
+        {
+            return new($"consume messages, or raise the limit of the operator policy {policy.Name}");
+        }
+
+        string option = isOfMessages ? "--max-messages" : "--max-bytes";
+        return new("consume messages, or raise the limit", $"queue set {q.Argument} {option} N");
+    }
 
     /// <summary>
     /// A queue's own limit that slows the publishers down to the pace of the consumers is backpressure, if they notice. A

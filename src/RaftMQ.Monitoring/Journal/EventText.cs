@@ -119,7 +119,8 @@ internal static class EventText
     /// <summary>Begins with a space or a comma; may be empty.</summary>
     public static string WhyDeleted(in QueueEvent what) => what.Cause switch
     {
-        EventCause.Unused => ", because nobody had used it for its expiry time (x-expires)",
+        EventCause.Unused when what.Settings.IsEmpty => ", because nobody had used it for its expiry time",
+        EventCause.Unused => $", because nobody had used it for too long ({what.Settings})",
         EventCause.LastConsumerLeft => ", because its last consumer left (auto-delete)",
         EventCause.OwnerLeft => ", because its connection ended (exclusive)",
         EventCause.LastBindingRemoved => ", because its last binding was removed (auto-delete)",

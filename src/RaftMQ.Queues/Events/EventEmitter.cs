@@ -220,6 +220,7 @@ internal sealed class EventEmitter(EngineState state)
         QueueEvent deleted = Of(EventKind.Deleted, queue) with { Cause = cause, Count = queue.Messages.Count };
         if (deleted.Count > 0)
         {
+            deleted.Settings = SettingSource.OfDeletion(queue, cause);
             DropReason reason = cause == EventCause.Unused ? DropReason.QueueExpired : DropReason.QueueDeleted;
 
             // A dead letter was meant for another queue, so somebody may miss it even if this queue was private.

@@ -36,6 +36,20 @@ public sealed record SettingLayers(QueueDeclaration Declaration)
         Overrides = Overrides.Then(overrides, row => row.IsOf(Declaration.Type) && removed?.Contains(row.Setting) != true),
     };
 
+    /// <summary>These layers with the policies that a queue of this name would get.</summary>
+    /// <param name="policies">The policies of its virtual host.</param>
+    public SettingLayers Under(IEnumerable<Policy> policies, Utf8Text name)
+    {
+        long steps = 0;
+        Policy[] matching = [.. policies.Where(each => each.Matches(RabbitKey.TargetOf(Declaration.Type), name, ref steps))];
+        Array.Sort(matching, PolicyTable.Compare);
+        return this with
+        {
+            Policy = Array.Find(matching, each => !each.IsOperator),
+            OperatorPolicy = Array.Find(matching, each => each.IsOperator),
+        };
+    }
+
     /// <summary>A fast test for equal layers. It compares the policies by reference, which is enough within one state.</summary>
     internal bool IsSameAs(SettingLayers other) => ReferenceEquals(Policy, other.Policy)
         && ReferenceEquals(OperatorPolicy, other.OperatorPolicy) && Overrides.Equals(other.Overrides)

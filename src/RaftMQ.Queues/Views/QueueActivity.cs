@@ -223,6 +223,37 @@ public sealed record SettingSource(SettingLayers Layers, QueueSetting Setting, S
     /// <summary>Whether a policy that names only this queue has set the value.</summary>
     public bool IsOfExactPolicy => Origin == SettingOrigin.Policy && Layers.Policy!.ExactName is not null;
 
+    /// <summary>
+    /// Why a queue has deleted itself, and where to change that. It names every layer with an expiry, because the next one acts
+    /// as soon as the first is gone.
+    /// </summary>
+    internal static Utf8Text OfDeletion(Queue queue, EventCause cause)
+    {
+        SettingLayers layers = queue.Layers;
+        QueueSetting setting = cause == EventCause.Unused ? QueueSetting.ExpiresUnusedMs : QueueSetting.AutoDelete;
+        if (cause is not (EventCause.Unused or EventCause.LastConsumerLeft) || !(queue.Settings[setting] > 0))
+        {
+            return default;
+        }
+
+        if (queue.Settings.ExpiresUnusedMs == MqttQueues.OpenEndedMs)
+        {
+            return Utf8Text.Of("other clients needed the room of this MQTT session");
+        }
+
+        (SettingChanges? Layer, string Place)[] places =
+        [
+            (layers.OperatorPolicy?.Settings, $"by the operator policy {layers.OperatorPolicy?.Name}"),
+            (layers.Overrides, queue.Claim is null ? "in its settings" : "by its MQTT client or by mqtt.maxSessionExpiryMs"),
+            (queue.Claim is null ? layers.Policy?.Settings : null, $"by the policy {layers.Policy?.Name}"),
+            (layers.Declaration.Keys.Settings, "in its declaration"),
+        ];
+        IEnumerable<string> named =
+            places.Where(each => each.Layer is { } layer && layer.TryGet(setting, out long? value) && value > 0)
+                .Select(each => each.Place);
+        return Utf8Text.Of($"{(cause == EventCause.Unused ? "its expiry" : "auto-delete")} is set {string.Join(" and ", named)}");
+    }
+
     internal static SettingSource Of(SettingLayers layers, QueueSetting setting)
     {
         var settings = new EffectiveSettings(layers);

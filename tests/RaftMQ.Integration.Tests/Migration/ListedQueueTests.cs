@@ -14,4 +14,17 @@ public sealed class ListedQueueTests
 
         (queue.Messages, queue.Delayed).ShouldBe((3, delayed));
     }
+
+    [Theory]
+    [InlineData(1_000, 9_000)]
+    [InlineData(9_000, 1_000)]
+    public void The_lower_expiry_of_the_argument_and_the_policy_counts(int argument, int ofPolicy)
+    {
+        var queue = new ListedQueue(JsonNode.Parse($$"""
+            {"vhost":"/","name":"q","arguments":{"x-expires":{{argument}} },
+             "effective_policy_definition":{"expires":{{ofPolicy}} } }
+            """)!.AsObject());
+
+        queue.Expiry.ShouldBe(TimeSpan.FromSeconds(1));
+    }
 }

@@ -119,14 +119,16 @@ public sealed class ChangedDefinitions(StartImport mode, IReadOnlySet<ulong> kno
     }
 
     /// <summary>Whether to import an item. Call this for each item, and for its virtual host, user or ends before it.</summary>
-    internal bool Includes(ImportItem item, ManagementFields fields, ImportNotes notes)
+    /// <param name="deletesItself">Whether the item may be missing although nobody has decided to delete it. Its clients expect
+    /// it after a restart.</param>
+    internal bool Includes(ImportItem item, ManagementFields fields, ImportNotes notes, Func<bool> deletesItself)
     {
         ulong[] fingerprints = FingerprintsOf(item, fields);
         bool isMissing = item.Kind is User or Host or Queue or Exchange && !_existing.Contains(item);
         IsItemKnown = fingerprints.All(known.Contains);
         bool isChanged = mode switch
         {
-            StartImport.Changed => !IsItemKnown || (isMissing && DeletesItself(fields)),
+            StartImport.Changed => !IsItemKnown || (isMissing && deletesItself()),
             StartImport.MissingTopology => item.Kind == Binding || (isMissing && item.Kind != User),
             _ => mode == StartImport.All,
         };
@@ -163,10 +165,6 @@ public sealed class ChangedDefinitions(StartImport mode, IReadOnlySet<ulong> kno
         _fingerprints.UnionWith(fingerprints);
         return false;
     }
-
-    /// <summary>Nobody has decided to delete such a queue or exchange, and its clients expect it after a restart.</summary>
-    private static bool DeletesItself(ManagementFields fields) =>
-        fields.Flag("auto_delete") || (fields.HasContent("arguments") && fields.Object("arguments").HasContent("x-expires"));
 
     private static IEnumerable<ImportItem> OwnersOf(ImportItem item, ManagementFields fields)
     {

@@ -112,9 +112,11 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     /// <summary>Reads each item of a list. An item that throws <see cref="ProblemException"/> becomes a problem.</summary>
     /// <param name="known">The fields that the items may have. See <see cref="HarmlessFields"/> for others.</param>
     /// <param name="nameOf">The name of an item in the report; null for the field <c>name</c>.</param>
+    /// <param name="deletesItself">Whether an item can end without a request; null for the field <c>auto_delete</c>.</param>
     public void ForEach(
         string list, string kind, string[] known, Action<ImportItem, ManagementFields> read,
-        Func<ManagementFields, string>? nameOf = null, bool isInHost = true)
+        Func<ManagementFields, string>? nameOf = null, bool isInHost = true,
+        Func<ImportItem, ManagementFields, bool>? deletesItself = null)
     {
         _read.Add(list);
         IEnumerable<ManagementFields> items = [];
@@ -126,7 +128,8 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
             {
                 item = item with { Name = nameOf is null ? fields.Required("name") : nameOf(fields) };
                 item = item with { Host = isInHost ? _only?.Name ?? fields.Text("vhost") ?? "/" : null };
-                if (Changes?.Includes(item, fields, Notes) == false)
+                bool DeletesItself() => deletesItself?.Invoke(item, fields) ?? fields.Flag("auto_delete");
+                if (Changes?.Includes(item, fields, Notes, DeletesItself) == false)
                 {
                     OnUnchanged(item, fields);
                     continue;
@@ -145,6 +148,13 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     /// <exception cref="ProblemException">The virtual host is neither in the file nor in the cluster.</exception>
     public PlannedHost HostOf(ImportItem item) => _hosts.GetValueOrDefault(item.Host!) is { IsDeleted: false } host ? host
         : throw Invalid("the vhost does not exist", "add it to the list vhosts, or create it first");
+
+    /// <summary>The policies that a virtual host has after the items that were read so far.</summary>
+    public Dictionary<(Utf8Text Name, bool IsOperator), Policy> PoliciesOf(PlannedHost host) =>
+        host.Policies ??= FormerPoliciesOf(host).ToDictionary(policy => (policy.Name, policy.IsOperator));
+
+    public IEnumerable<Policy> FormerPoliciesOf(PlannedHost host) =>
+        state.Definitions.Policies.Where(policy => policy.VirtualHost == host.ExistingId);
 
     /// <summary>Plans an item that replaces the item of its name. If the file has two, the last is used.</summary>
     /// <returns>Whether this is the first item of its name in the file.</returns>
@@ -363,6 +373,9 @@ internal sealed class PlannedHost(string name, VirtualHostInfo? existing)
     public QueueType? DefaultQueueType { get; set; } = existing?.DefaultQueueType;
 
     public ResourceLimits Limits { get; set; } = existing?.Limits ?? ResourceLimits.None;
+
+    /// <summary>Use <see cref="ImportPlan.PoliciesOf"/>.</summary>
+    public Dictionary<(Utf8Text Name, bool IsOperator), Policy>? Policies { get; set; }
 
     /// <summary>Whether the file has limits in the virtual host itself. RabbitMQ exports them there, too.</summary>
     public bool HasLimitsField { get; set; }

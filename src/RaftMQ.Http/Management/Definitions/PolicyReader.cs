@@ -88,6 +88,8 @@ internal sealed class PolicyReader(ImportPlan plan)
             plan.Notes.Warn(item, warning);
         }
 
+        plan.PoliciesOf(host)[(policy.Name, isOperator)] = policy;
+
         // The highest priority starts first, so that a policy of lower priority never applies to a queue temporarily.
         var step = new ImportStep(
             ImportStage.Policies, item, session => session.Policies.SetAsync(policy with { VirtualHost = host.Id }),

@@ -82,7 +82,7 @@ internal sealed class TopologyReader
 
     public void Read()
     {
-        _plan.ForEach("queues", Queue, QueueFields, ReadQueue);
+        _plan.ForEach("queues", Queue, QueueFields, ReadQueue, deletesItself: DeletesItself);
         _plan.ForEach("exchanges", Exchange, ExchangeFields, ReadExchange);
         _plan.ForEach(
             "bindings", "binding", BindingFields, ReadBinding,
@@ -137,10 +137,7 @@ internal sealed class TopologyReader
         }
 
         bool isNew = _queues.TryAdd(item, declaration);
-        var layers = new SettingLayers(_queues[item])
-        {
-            Overrides = SettingValues.ToChanges(fields.NativeObject<QueueSettingValues>(QueueJson.Overrides) ?? []),
-        };
+        var layers = new SettingLayers(_queues[item]) { Overrides = OverridesOf(fields) };
         if (layers.Overrides.Values.FirstOrDefault(each => !each.Row.IsOf(layers.Declaration.Type)).Row is { } row)
         {
             throw new ProblemException(Outcomes.IdleSetting(row, layers.Declaration.Type));
@@ -165,6 +162,53 @@ internal sealed class TopologyReader
         }
     }
 
+    private static SettingChanges OverridesOf(ManagementFields fields) =>
+        SettingValues.ToChanges(fields.NativeObject<QueueSettingValues>(QueueJson.Overrides) ?? []);
+
+    /// <summary>
+    /// Whether a queue of the file ends by its effective settings. The trash also knows an expiry whose policy is gone.
+    /// </summary>
+    private bool DeletesItself(ImportItem item, ManagementFields fields)
+    {
+        try
+        {
+            PlannedHost host = _plan.HostOf(item);
+            var layers = new SettingLayers(DeclarationOf(item, host, fields, out _)) { Overrides = OverridesOf(fields) };
+            return _plan.State.Expired.Contains(QueueName.Of(item.Name, host.Id))
+                || layers.Under(_plan.FormerPoliciesOf(host), Utf8Text.Of(item.Name)).ToSettings()
+                    is { AutoDelete: true } or { ExpiresUnusedMs: > 0 };
+        }
+        catch (ProblemException)
+        {
+            // No start can create this queue, and an unchanged item must not stop a start.
+            return false;
+        }
+    }
+
+    private QueueDeclaration DeclarationOf(ImportItem item, PlannedHost host, ManagementFields fields, out string? fault)
+    {
+        (bool durable, bool autoDelete) = (fields.OptionalFlag("durable") ?? true, fields.OptionalFlag("auto_delete") ?? false);
+        return QueueArguments.Read(
+            $"queue '{item.Name}'", ArgumentsOf(fields), (durable, autoDelete, 0),
+            host.DefaultQueueType ?? _plan.Session.VirtualHosts.DefaultQueueTypeOf(default), out fault);
+    }
+
+    /// <summary>A policy or an override may supply what an argument needs, such as a dead-letter exchange.</summary>
+    private void WarnOfIdleArguments(ImportItem item, PlannedHost host, ManagementFields fields, QueueDeclaration declaration)
+    {
+        var layers = new SettingLayers(declaration);
+        if (!new EffectiveSettings(layers).Idle.Any())
+        {
+            return;
+        }
+
+        layers = layers.With(OverridesOf(fields)).Under(_plan.PoliciesOf(host).Values, Utf8Text.Of(item.Name));
+        if (new EffectiveSettings(layers).Idle.ToArray() is [_, ..] idle)
+        {
+            Notes.Warn(item, $"no effect: {string.Join(", ", idle)}");
+        }
+    }
+
     private QueueSetting[] RemovedOverrides(ImportItem queue, SettingChanges wanted) =>
         _plan.IsExact && _overrides.TryGetValue(queue, out SettingChanges? current)
             ? [.. current.Values.Select(each => each.Row.Setting).Where(setting => !wanted.Names(setting))]
@@ -173,18 +217,14 @@ internal sealed class TopologyReader
     /// <summary>Reads a queue in RabbitMQ's form; null if the queue is left out.</summary>
     private QueueDeclaration? ReadDeclaration(ImportItem item, PlannedHost host, ManagementFields fields)
     {
-        (bool durable, bool autoDelete) = (fields.OptionalFlag("durable") ?? true, fields.OptionalFlag("auto_delete") ?? false);
-        FieldTable arguments = ArgumentsOf(fields);
-        string? type = arguments.IsEmpty ? null : fields.Object("arguments").Text(QueueDeclaration.TypeArgument);
+        string? type = ArgumentsOf(fields).IsEmpty ? null : fields.Object("arguments").Text(QueueDeclaration.TypeArgument);
         if (type?.StartsWith("rabbit_", StringComparison.Ordinal) == true)
         {
             Notes.Unsupported(item, $"the type {type} is not supported; use classic, quorum or stream");
             return null;
         }
 
-        QueueDeclaration declaration = QueueArguments.Read(
-            $"queue '{item.Name}'", arguments, (durable, autoDelete, 0),
-            host.DefaultQueueType ?? _plan.Session.VirtualHosts.DefaultQueueTypeOf(default), out string? fault);
+        QueueDeclaration declaration = DeclarationOf(item, host, fields, out string? fault);
         if (fault is not null && declaration.Fault() is not null)
         {
             throw ImportPlan.Invalid(fault);
@@ -198,11 +238,7 @@ internal sealed class TopologyReader
             return null;
         }
 
-        if (new EffectiveSettings(new(declaration)).Idle.ToArray() is [_, ..] idle)
-        {
-            Notes.Warn(item, $"no effect: {string.Join(", ", idle)}");
-        }
-
+        WarnOfIdleArguments(item, host, fields, declaration);
         if (fields.Text("type") is { } shown && shown != QueueDeclaration.NameOf(declaration.Type))
         {
             Notes.Warn(item, $"the field type has no effect, as in RabbitMQ; use the argument {QueueDeclaration.TypeArgument}");

@@ -309,6 +309,35 @@ public sealed class RuleTableTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("{}", "policies", "by the policy tidy")]
+    [InlineData("{}", "operator-policies", "by the operator policy tidy")]
+    [InlineData("""{"x-expires":30000}""", "policies", "by the policy tidy and in its declaration")]
+    public async Task The_advice_for_an_expired_queue_names_who_has_set_the_expiry(string arguments, string list, string source)
+    {
+        _service.Login = "guest:guest";
+        await _service.Put($"/api/{list}/%2F/tidy", """{"pattern":"","apply-to":"queues","definition":{"expires":20000}}""");
+        await _service.Put("/api/queues/%2F/jobs", $$"""{"durable":true,"arguments":{{arguments}} }""");
+        await PublishAsync(10);
+
+        await _service.SkipTimeAsync(21_000);
+
+        (await _service.Get("/v1/overview")).Json.GetProperty("problems").EnumerateArray().ShouldHaveSingleItem()
+            .Show("advice").ShouldContain($"its expiry is set {source}");
+    }
+
+    [Fact]
+    public async Task The_advice_for_a_full_queue_names_an_operator_policy_that_no_override_can_exceed()
+    {
+        _service.Login = "guest:guest";
+        await _service.Put(
+            "/api/operator-policies/%2F/cap", """{"pattern":"","apply-to":"queues","definition":{"max-length":2}}""");
+        await FillAsync("{}", 2);
+
+        (await _service.Get($"{Jobs}?diagnose=true")).Json.At("diagnosis.findings")!.Value[0].Show("advice")
+            .ShouldEndWith("raise the limit of the operator policy cap");
+    }
+
+    [Theory]
     [InlineData(true, "dead-letters warning 1 dead letter waits, and nobody is receiving; the first came from jobs, where a con")]
     [InlineData(false, "no-consumer notice")]
     public async Task A_rejected_message_that_waits_is_a_warning_and_a_delayed_job_is_not(bool isRejected, string finding)

@@ -39,6 +39,42 @@ public sealed partial class NodeStartupTests
         await node.Log.UntilLine("Warning", "amq.direct", "jobs");
     }
 
+    [SlowTheory]
+    [InlineData("^jobs$", "{}", true)]
+    [InlineData("^other$", "{}", false)]
+    [InlineData("^other$", """{"expiresUnusedMs": 600000}""", true)]
+    [InlineData("^jobs$", """{"expiresUnusedMs": 0}""", false)]
+    public async Task A_missing_queue_returns_if_its_effective_settings_have_an_expiry(string pattern, string own, bool returns)
+    {
+        string policies = $$"""[{"name": "tidy", "pattern": "{{pattern}}", "definition": {"expires": 600000} }]""";
+        _root.Write("d.json", Shop.Replace("\"queues\"", $"\"policies\": {policies}, \"queues\"")
+            .Replace("\"durable\": true", $"\"raftmq_overrides\": {own}"));
+        await using (RunningNode first = await StartedAsync(Definitions))
+        {
+            (await first.SendAsync(HttpMethod.Delete, "/api/queues/%2F/jobs", Boss)).ShouldBe(HttpStatusCode.NoContent);
+        }
+
+        await using RunningNode node = await StartedAsync(Definitions);
+
+        (await HasAsync(node, "bindings/%2F/e/amq.fanout/q/jobs/~")).ShouldBe(returns);
+    }
+
+    [SlowFact]
+    public async Task An_expired_queue_returns_also_after_its_policy_was_deleted()
+    {
+        const string Policies = """ "policies": [{"name": "tidy", "pattern": "^jobs$", "definition": {"expires": 500} }], """;
+        _root.Write("d.json", Shop.Replace("\"queues\"", Policies + "\"queues\""));
+        await using (RunningNode first = await StartedAsync(Definitions))
+        {
+            await Eventually.TrueAsync(async () => !await HasAsync(first, "queues/%2F/jobs"), () => "the queue has not expired");
+            await first.SendAsync(HttpMethod.Delete, "/api/policies/%2F/tidy", Boss);
+        }
+
+        await using RunningNode node = await StartedAsync(Definitions);
+
+        (await HasAsync(node, "queues/%2F/jobs")).ShouldBeTrue();
+    }
+
     [SlowFact]
     public async Task What_a_start_creates_again_gets_its_unchanged_permissions_and_bindings()
     {

@@ -16,7 +16,8 @@ public sealed class ChangedDefinitionsTests
         var changes = new ChangedDefinitions(StartImport.Changed, new HashSet<ulong>());
 
         changes.Includes(
-            new ImportItem("user", "ann"), new ManagementFields(JsonElement.Parse(user)), new ImportNotes(new ImportOptions()));
+            new ImportItem("user", "ann"), new ManagementFields(JsonElement.Parse(user)), new ImportNotes(new ImportOptions()),
+            deletesItself: () => false);
         changes.Complete();
 
         changes.Fingerprints.ShouldBe([0x31d76421fa91d82aUL, 0x9d16f6a99142d246UL], ignoreOrder: true);

@@ -156,6 +156,20 @@ public sealed class DefinitionImportTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_argument_is_not_called_idle_if_a_policy_supplies_what_it_needs()
+    {
+        const string File = """
+            {"policies":[{"name":"p","pattern":"^jobs$","definition":{"dead-letter-exchange":"amq.fanout"}}],
+             "queues":[{"name":"jobs","arguments":{"x-overflow":"reject-publish-dlx"}},
+                       {"name":"other","arguments":{"x-overflow":"reject-publish-dlx"}}]}
+            """;
+
+        ImportReport report = ReportOf(await _service.Post(Path + "?report", File));
+
+        report.Warnings.Select(note => note.Name).ShouldBe(["other"]);
+    }
+
+    [Fact]
     public async Task Hash_exchanges_are_imported_and_exported_and_a_wrong_weight_refuses_the_file()
     {
         const string Hashes = """
