@@ -24,6 +24,23 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether an MQTT session without an expiry of its own stays until others need its room.</summary>
     public bool HasOpenEndedSessions => Version >= 5;
 
+    /// <summary>
+    /// Whether messages are packed only if that frees memory. In version 4, packing can take the state beyond its limit.
+    /// </summary>
+    public bool PacksOnlyWithGain => Version >= 5;
+
+    /// <summary>
+    /// Whether deliveries and restores leave room to the publishers and the trash, and whether
+    /// <see cref="Request.IsPartOfRestore"/> exists. In version 4, both can make the trash evict.
+    /// </summary>
+    public bool SparesRoom => Version >= 5;
+
+    /// <summary>Whether a snapshot has only <see cref="BlockScrubber">scrubbed</see> blocks.</summary>
+    public bool ScrubsBlocks => Version >= 5;
+
+    /// <summary>Whether the trash takes the messages of a queue that is not durable.</summary>
+    public bool TrashesTransientQueues => Version >= 5;
+
     // Version 4
 
     /// <summary>Whether long queues are packed into blocks (src/RaftMQ.Queues/README.md#packed-blocks).</summary>

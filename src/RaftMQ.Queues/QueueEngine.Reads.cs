@@ -308,6 +308,14 @@ public sealed partial class QueueEngine
 
     private ExchangeInfo InfoOf(Exchange exchange) => exchange.ToInfo(_state.Queues.Find(exchange.DelayQueue));
 
-    private static bool HasMessagesToReceive(Queue? queue) =>
-        queue is { IsPaused: false } && (queue.AwaitsMemory ? 0 : queue.Messages.Ready) + queue.Messages.Isolated > 0;
+    private static bool HasMessagesToReceive(Queue? queue)
+    {
+        if (queue is not { IsPaused: false })
+        {
+            return false;
+        }
+
+        bool lacksMemory = queue is { AwaitsMemory: true } or { YieldsMemory: true, HasBusyReceivers: true };
+        return (lacksMemory ? 0 : queue.Messages.Ready) + queue.Messages.Isolated > 0;
+    }
 }

@@ -33,6 +33,7 @@ public sealed partial class QueueEngine
             Invariant.Require(LastIndex == 0 || value.Version >= Features.Version, "the cluster version never falls");
             bool hasNewDefaults = value.KeepsSessionMessages && !Features.KeepsSessionMessages;
             bool opensSessions = value.HasOpenEndedSessions && !Features.HasOpenEndedSessions;
+            bool needsGain = value.PacksOnlyWithGain && !Features.PacksOnlyWithGain;
             if (value != Features)
             {
                 // A cached route has the steps that the former version has counted.
@@ -49,6 +50,11 @@ public sealed partial class QueueEngine
             if (opensSessions)
             {
                 VersionRaise.OpenSessions(_state);
+            }
+
+            if (needsGain)
+            {
+                VersionRaise.UnpackCostlyBlocks(_state);
             }
         }
     }
@@ -119,7 +125,7 @@ public sealed partial class QueueEngine
     /// The log time at which the leader should propose the next <see cref="Operations.AdvanceTime"/>, in milliseconds. 0 means at
     /// once; <see cref="long.MaxValue"/> means that nothing is due.
     /// </summary>
-    public long NextAdvanceMs => IsCleaningUp || _state.Queues.FirstToPack is not null || _state.Trash.FirstToPack is not null ? 0
+    public long NextAdvanceMs => IsCleaningUp || Packing.IsDue(_state) ? 0
         : Math.Min(_state.Queues.NextDueMs, Math.Min(_state.RequestKeys.NextDropMs, Trashing.NextDueMs(_state)));
 
     /// <summary>Whether something that was deleted is still a part of the state.</summary>

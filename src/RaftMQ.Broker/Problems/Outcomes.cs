@@ -250,6 +250,13 @@ public static class Outcomes
 
     private static Problem LimitReached(in RequestResult reply)
     {
+        if (reply.Scope == LimitScope.Trash)
+        {
+            return Problem.Of(
+                Reason.MemoryFull, "this would take memory that the trash needs to keep its messages",
+                "consume messages, or erase entries of the trash that you do not need, and try again");
+        }
+
         var row = ResourceRow.Of(reply.Resource);
         bool isOwn = reply.Scope == LimitScope.VirtualHost;
         string? setting = isOwn ? row.LimitName : ClusterLimits.SettingOf(row);

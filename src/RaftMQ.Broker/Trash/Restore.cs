@@ -240,6 +240,9 @@ internal sealed class Restore(BrokerSession session, TrashInfo entry, RestoreTra
             Refusal.NoSuchQueue or Refusal.Locked when IsToMqttClient => Blocked(
                 $"the same user has no session \"{Target}\" now",
                 "let the client connect first, or restore into another queue"),
+            Refusal.LimitReached when result.Reply.Resource == Resource.MemoryBytes => Blocked(
+                $"the memory has no room for more messages in \"{Target}\"",
+                "let its consumers ack some, or erase other entries of the trash; then restore the entry again"),
             _ => session.Usual($"{(result.Reply.Refusal == Refusal.NoSuchTrash ? entry.Id : Target)}")(result),
         };
         string? done = _messages > 0 ? $"{Plural.Of(_messages, "message is", "messages are")} back"

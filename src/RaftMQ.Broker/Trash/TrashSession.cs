@@ -88,16 +88,15 @@ public sealed class TrashSession(BrokerSession session)
                 "only a backup can have these messages"));
         }
 
-        if (entry.Removal.DeletedHost is not null)
+        session.IsRestoring = true;
+        try
         {
-            return target is null ? await new HostRestore(session, entry, renewsExpired).RunAsync()
-                : throw new ProblemException(Problem.Of(
-                    Reason.RestoreBlocked, $"entry {id} is a whole virtual host, and cannot go to a queue", "name no queue"));
+            return await RestoreAsync(entry, target, renewsExpired);
         }
-
-        Utf8Text other = target is { } name && name != entry.Removal.Queue ? new(name.Utf8) : default;
-        var move = new RestoreTrash(id, entry.Removal.Queue, other) { RenewsExpired = renewsExpired };
-        return await new Restore(session, entry, move).RunAsync();
+        finally
+        {
+            session.IsRestoring = false;
+        }
     }
 
     /// <summary>Erases one entry permanently.</summary>
@@ -136,6 +135,21 @@ public sealed class TrashSession(BrokerSession session)
     {
         TrashInfo? entry = await FindRecentAsync(virtualHost: 0, each => each.DeletedHost == id);
         return entry is { State: TrashState.Kept } ? entry.Id : null;
+    }
+
+    private async Task<RestoreResponse> RestoreAsync(TrashInfo entry, QueueName? target, bool renewsExpired)
+    {
+        if (entry.Removal.DeletedHost is not null)
+        {
+            return target is null ? await new HostRestore(session, entry, renewsExpired).RunAsync()
+                : throw new ProblemException(Problem.Of(
+                    Reason.RestoreBlocked, $"entry {entry.Id} is a whole virtual host, and cannot go to a queue",
+                    "name no queue"));
+        }
+
+        Utf8Text other = target is { } name && name != entry.Removal.Queue ? new(name.Utf8) : default;
+        var move = new RestoreTrash(entry.Id, entry.Removal.Queue, other) { RenewsExpired = renewsExpired };
+        return await new Restore(session, entry, move).RunAsync();
     }
 
     /// <summary>

@@ -19,8 +19,12 @@ internal readonly record struct Block(byte[] Encoded, ulong EncodedHash, UInt128
     /// <summary>The <see cref="Footprint"/> of the block. It stays the same until the last message has left.</summary>
     public int MemoryBytes => Footprint.Block + Encoded.Length + (Header.Parts * Footprint.BodyPart);
 
-    public static Block Of(byte[] encoded, UInt128 present) =>
-        new(encoded, RecordHash.OfBytes(HashSeeds.Block, encoded), present);
+    /// <summary>Whether the bytes come from <see cref="BlockScrubber"/>. This hashes them.</summary>
+    public bool IsScrubbed => HashOf(Encoded) != EncodedHash;
+
+    public static Block Of(byte[] encoded, UInt128 present) => new(encoded, HashOf(encoded), present);
+
+    public static ulong HashOf(byte[] encoded) => RecordHash.OfBytes(HashSeeds.Block, encoded);
 
     public static UInt128 BitOf(ulong start, ulong position) => UInt128.One << (int)(position - start);
 
@@ -39,14 +43,14 @@ internal readonly record struct Block(byte[] Encoded, ulong EncodedHash, UInt128
         }
     }
 
-    /// <summary>Adds the messages that have not left to a list.</summary>
-    public void Unpack(ulong start, List<BlockItem> items)
+    /// <summary>The messages that have not left, with their origins.</summary>
+    public IEnumerable<BlockItem> Items(ulong start)
     {
         for (var reader = new BlockReader(Encoded); reader.MoveNext();)
         {
             if (Has(start, reader.Position))
             {
-                items.Add(new BlockItem(reader.Position, reader.Message, reader.ReadOrigin()));
+                yield return new BlockItem(reader.Position, reader.Message, reader.ReadOrigin());
             }
         }
     }
@@ -84,7 +88,9 @@ internal readonly record struct BlockItem(ulong Position, Message Message, Origi
 /// <param name="Hash">The sum of the hashes of the messages before they were encoded. It reveals a wrong encoding.</param>
 internal readonly record struct BlockHeader(ulong Entry, int Count, int Shared, int Parts, long Bytes, long BodyBytes, ulong Hash)
 {
-    // Where the sections begin.
+    // Where the hash and the sections begin.
+    public int HashAt { get; private init; }
+
     public int PartsAt { get; private init; }
 
     public int OriginsAt { get; private init; }
@@ -97,7 +103,10 @@ internal readonly record struct BlockHeader(ulong Entry, int Count, int Shared, 
         var reader = new PayloadReader(encoded);
         var header = new BlockHeader(
             (ulong)reader.Number(long.MaxValue), (int)reader.Number(Block.MaxPositions), (int)reader.Number(Block.MaxPositions),
-            (int)reader.Number(Block.MaxPositions), reader.Number(long.MaxValue), reader.Number(long.MaxValue), reader.UInt64());
+            (int)reader.Number(Block.MaxPositions), reader.Number(long.MaxValue), reader.Number(long.MaxValue), reader.UInt64())
+        {
+            HashAt = reader.Offset - sizeof(ulong),
+        };
         int partsBytes = (int)reader.Number(encoded.Length);
         int originsBytes = (int)reader.Number(encoded.Length);
         int messagesAt = reader.Offset + partsBytes + originsBytes;

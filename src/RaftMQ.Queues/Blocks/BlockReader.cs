@@ -9,7 +9,6 @@ internal struct BlockReader
     private readonly int _originsAt;
     private int _offset;
     private MessageDelta _delta;
-    private int _originOffset;
 
     /// <summary>Consecutive messages with the same origin share this object.</summary>
     private (Origin? Origin, int Offset) _lastOrigin;
@@ -29,6 +28,9 @@ internal struct BlockReader
 
     public Message Message { get; private set; }
 
+    /// <summary>Where the origin of the current message begins in its section.</summary>
+    public int OriginOffset { get; private set; }
+
     public bool MoveNext()
     {
         if (_offset == Encoded.Length)
@@ -39,7 +41,7 @@ internal struct BlockReader
         var reader = new PayloadReader(Encoded, _offset);
         Message = _delta.Read(ref reader, out ulong position);
         Position = position;
-        _originOffset = Message.HasOrigin ? (int)reader.Number(Encoded.Length - _originsAt) : 0;
+        OriginOffset = Message.HasOrigin ? (int)reader.Number(Encoded.Length - _originsAt) : 0;
         _offset = reader.Offset;
         SnapshotDecoder.Require(reader.IsValid, "a message of a block is damaged");
         return true;
@@ -64,9 +66,9 @@ internal struct BlockReader
             return null;
         }
 
-        if (_lastOrigin.Origin is null || _lastOrigin.Offset != _originOffset)
+        if (_lastOrigin.Origin is null || _lastOrigin.Offset != OriginOffset)
         {
-            _lastOrigin = (Origin.Read(BytesOfOrigin(_originOffset, maxBases: 2)), _originOffset);
+            _lastOrigin = (Origin.Read(BytesOfOrigin(OriginOffset, maxBases: 2)), OriginOffset);
             SnapshotDecoder.Require(_lastOrigin.Origin is not null, "an origin of a block is invalid");
         }
 

@@ -32,6 +32,18 @@ internal sealed class PackedMessages(EngineMemory memory, uint queue, ulong hold
 
     public ulong Hash => _hashOfBlocks + RecordHash.Of(Seed, holder, (ulong)positions, (ulong)RetryAtMs);
 
+    /// <summary>All blocks in order. The caller may remove the current one.</summary>
+    public IEnumerable<(ulong Start, Block Block)> Blocks
+    {
+        get
+        {
+            for (ulong start = 0; _blocks.TryGetFrom(start, out start, out Block block); start++)
+            {
+                yield return (start, block);
+            }
+        }
+    }
+
     private long Seed => HashSeeds.Of(HashSeeds.Block, queue);
 
     public ulong StartOf(ulong position) => position - (position % (ulong)positions);
@@ -125,8 +137,8 @@ internal sealed class PackedMessages(EngineMemory memory, uint queue, ulong hold
     /// <inheritdoc cref="SortedPages{TKey, TValue}.Borrow"/>
     public void Borrow(CapturedBlocks lender) => _blocks.Borrow(lender.Blocks);
 
-    public ulong ComputeHash() => _blocks.Capture().Items().Aggregate(
-        Hash - _hashOfBlocks, (sum, each) => sum + HashOf(each.Key, Block.Of(each.Value.Encoded, each.Value.Present)));
+    public ulong ComputeHash() =>
+        _blocks.Capture().Items().Aggregate(Hash - _hashOfBlocks, (sum, each) => sum + HashOf(each.Key, each.Value));
 
     private void MoveTo(ulong position)
     {

@@ -12,6 +12,7 @@ public readonly struct Request
     private const byte HasKey = 1;
     private const byte HasEpoch = 2;
     private const byte HasEpochAndFence = 6;
+    private const byte PartOfRestore = 8;
 
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly int _start;
@@ -44,6 +45,12 @@ public readonly struct Request
     /// </summary>
     public uint Fence { get; private init; }
 
+    /// <summary>
+    /// Whether the request creates something again that the trash has. It is refused if the trash would have to evict for it.
+    /// Needs <see cref="ClusterFeatures.SparesRoom"/>.
+    /// </summary>
+    public bool IsPartOfRestore { get; private init; }
+
     /// <summary>The encoded operation.</summary>
     internal ReadOnlySpan<byte> OperationBytes => _payload.Span[_start..];
 
@@ -62,6 +69,13 @@ public readonly struct Request
         var writer = new PayloadWriter();
         Write(writer, operation, key, epoch, fence);
         return writer.Complete();
+    }
+
+    /// <summary>The same request with <see cref="IsPartOfRestore"/>. It must have neither a key nor an epoch.</summary>
+    public static byte[] AsPartOfRestore(ReadOnlySpan<byte> encoded)
+    {
+        Invariant.Require(encoded[0] == 0, "a part of a restore has no other flag");
+        return [PartOfRestore, .. encoded[1..]];
     }
 
     /// <summary>Decodes the operation from the output of <see cref="Encode"/>.</summary>
@@ -157,10 +171,15 @@ public readonly struct Request
         ReadOnlyMemory<byte> key = (flags & HasKey) != 0 ? reader.ShortBytes() : default;
         uint? epoch = flags is HasEpoch or HasEpochAndFence ? reader.SmallNumber() : null;
         uint fence = flags == HasEpochAndFence ? reader.SmallNumber() : 0;
-        reader.Require((flags <= HasEpoch || fence != 0) && key.IsEmpty == (flags != HasKey));
+        reader.Require((flags is <= HasEpoch or PartOfRestore || fence != 0) && key.IsEmpty == (flags != HasKey));
         int operation = reader.Offset;
         var kind = (OperationKind)reader.Byte();
-        request = new Request(payload, operation, place, kind, key) { Epoch = epoch, Fence = fence };
+        request = new Request(payload, operation, place, kind, key)
+        {
+            Epoch = epoch,
+            Fence = fence,
+            IsPartOfRestore = flags == PartOfRestore,
+        };
         if (isChecked)
         {
             return true;

@@ -36,8 +36,8 @@ internal static class Footprint
     public const int BodyPart = 16;
 
     /// <summary>
-    /// The bytes that must be free to unpack a message. A queue with blocks pays so much in advance for each position of one
-    /// block.
+    /// What a queue with ready blocks pays in advance for each position of one block. In cluster version 4, so much must also be
+    /// free to unpack a message.
     /// </summary>
     public const int Unpacked = 1_024;
 

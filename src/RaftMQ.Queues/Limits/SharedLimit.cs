@@ -19,6 +19,9 @@ public enum LimitScope : byte
 
     /// <summary>The user has used up its share of what the virtual host can get. The rest is reserved for other users.</summary>
     UserShare,
+
+    /// <summary>The trash would have to evict, and the request is not worth that.</summary>
+    Trash,
 }
 
 /// <summary>The rule by which tenants share a limit (src/RaftMQ.Queues/README.md#shared-limits).</summary>

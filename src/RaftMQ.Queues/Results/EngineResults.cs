@@ -87,7 +87,7 @@ public sealed class EngineResults
     /// <summary>The messages whose shared body became their own when they were packed. The model has no blocks.</summary>
     internal List<(int Place, MessageHandle Handle)> Unshared { get; } = [];
 
-    /// <summary>Whether a packed message has found no memory. The reference model cannot follow from there.</summary>
+    /// <summary>Whether a delivery or a restore has stopped for lack of memory. The model cannot follow from there.</summary>
     internal bool LacksMemoryToUnpack { get; set; }
 
     /// <summary>A range of <see cref="Requests"/>, without a copy.</summary>

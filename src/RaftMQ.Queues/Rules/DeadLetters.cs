@@ -120,7 +120,8 @@ internal sealed class DeadLetters(
 
         _targets.Clear();
         _targets.Add(target);
-        RequestResult result = Space.HasSpaceFor(target, message) ? space.CheckMove(_targets, message, origin)
+        long notFreed = queue.Messages.OwesPrepayment ? Footprint.Message : 0;
+        RequestResult result = Space.HasSpaceFor(target, message) ? space.CheckMove(_targets, message, origin, notFreed)
             : new RequestResult { Refusal = Refusal.TargetFull };
         if (result.Refusal == Refusal.None)
         {

@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Dispatcher(
     EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal, PrefetchSharing sharing, Trashing trashing,
-    Packing packing)
+    Unpacking unpacking)
 {
     public void ServeChanged(int work)
     {
@@ -79,7 +79,7 @@ internal sealed class Dispatcher(
             return true;
         }
 
-        if (queue.HasDeliverable && queue.Consumers.Next(queue, idle: false) is not 0 and var free)
+        if (queue.HasDeliverable && queue.NextConsumer is not 0 and var free)
         {
             // A classic queue that is over its length limit evicts a message before it redelivers a returned message. A new
             // message goes to a free consumer without this check.
@@ -89,7 +89,7 @@ internal sealed class Dispatcher(
                 return TryGiveUpOne(queue);
             }
 
-            if (packing.TryUnpackHead(queue, ready))
+            if (unpacking.TryForConsumer(queue, ready, state.Consumers.Find(free)!))
             {
                 Deliver(queue, ready, free, Message.Flag.None);
             }

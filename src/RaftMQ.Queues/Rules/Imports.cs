@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Imports(
     EngineState state, RequestScope scope, Space space, Arrivals arrivals, Grouping grouping, LastValues lastValues,
-    MessageMoves moves, Packing packing)
+    MessageMoves moves, Unpacking unpacking)
 {
     /// <summary>An import leaves a thousand billion offsets below the highest one for the stream's own messages.</summary>
     private const long HighestImportedOffset = ExportedMessage.MaxOffset - (1L << 40);
@@ -122,7 +122,7 @@ internal sealed class Imports(
     /// </summary>
     private bool TryLease(Queue queue, in StoredMessage stored, long untilMs)
     {
-        if (stored.State == MessageState.Ready && packing.Check(queue, stored).IsRefused)
+        if (stored.State == MessageState.Ready && unpacking.Check(queue, stored).IsRefused)
         {
             return false;
         }

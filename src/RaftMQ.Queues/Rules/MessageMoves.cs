@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class MessageMoves(
     EngineState state, RequestScope scope, DeadLetters deadLetters, Grouping grouping, PrefetchSharing sharing,
-    WaitingLists waiting, Trashing trashing, RoutineDrops routineDrops, Packing packing)
+    WaitingLists waiting, Trashing trashing, RoutineDrops routineDrops, Unpacking unpacking)
 {
     /// <summary>
     /// Removes a message from the ready set or from its holder. The message is then <em>detached</em>: the caller must add it
@@ -155,7 +155,7 @@ internal sealed class MessageMoves(
     /// <returns>False if the message is packed, and has no memory to wait as a dead letter.</returns>
     public bool TryGiveUpReady(Queue queue, in StoredMessage stored, DeathReason reason)
     {
-        if (queue.Settings.DeadLetters is not null && !packing.TryUnpackHead(queue, stored))
+        if (queue.Settings.DeadLetters is not null && !unpacking.TryForDeadLetter(queue, stored))
         {
             return false;
         }

@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Purging(
     EngineState state, RequestScope scope, MessageMoves moves, DeadLetters deadLetters, QueueChanges queues, Trashing trashing,
-    Packing packing)
+    Unpacking unpacking)
 {
     private enum Treatment
     {
@@ -77,7 +77,7 @@ internal sealed class Purging(
         RequestResult result = change.Action switch
         {
             _ when stored.State == MessageState.Held => new() { Refusal = Refusal.MessageHeld },
-            not MessageAction.Delete when packing.Check(queue, stored) is { IsRefused: true } full => full,
+            not MessageAction.Delete when unpacking.Check(queue, stored) is { IsRefused: true } full => full,
             MessageAction.Move => Move(queue, stored, new(change.Target.Bytes, queue.Name.VirtualHost)),
             MessageAction.Redrive when queue.IsDelayQueue => MakeDue(queue, stored),
             MessageAction.Redrive when stored.Holder != Holder.Parked => RetryNow(queue, stored),
@@ -168,7 +168,7 @@ internal sealed class Purging(
     /// <param name="entry">The entry of the trash that takes a removed message; null for none.</param>
     private bool TryTreat(Queue queue, in StoredMessage stored, Treatment treatment, TrashEntry? entry)
     {
-        if (treatment is Treatment.SendBack or Treatment.Redrive && packing.Check(queue, stored).IsRefused)
+        if (treatment is Treatment.SendBack or Treatment.Redrive && unpacking.Check(queue, stored).IsRefused)
         {
             return false;
         }

@@ -1,6 +1,7 @@
 namespace RaftMQ.Queues.Rules;
 
-internal sealed class Receiving(EngineState state, RequestScope scope, MessageMoves moves, Grouping grouping, Packing packing)
+internal sealed class Receiving(
+    EngineState state, RequestScope scope, MessageMoves moves, Grouping grouping, Unpacking unpacking)
 {
     public RequestResult Execute(in Receive receive)
     {
@@ -71,7 +72,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         for (; work > 0 && count < receive.MaxMessages && queue.Messages.TryGetHead(out StoredMessage ready); work--)
         {
             bool isTooLarge = count > 0 && receive.MaxBytes > 0 && bytes + ready.Message.Length > receive.MaxBytes;
-            if (isTooLarge || !packing.TryUnpackHead(queue, ready))
+            if (isTooLarge || !unpacking.TryForReceive(queue, ready, receive))
             {
                 return;
             }

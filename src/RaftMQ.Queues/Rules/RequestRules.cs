@@ -18,6 +18,7 @@ internal sealed class RequestRules
     {
         (_state, _scope) = (state, scope);
         _packing = new Packing(state, scope);
+        var unpacking = new Unpacking(state, scope);
         var grouping = new Grouping(state, scope);
         var waiting = new WaitingLists(state, scope);
         (_router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(state, scope, grouping, waiting));
@@ -30,31 +31,31 @@ internal sealed class RequestRules
         var routineDrops = new RoutineDrops(state, scope, Trashing);
         var definitions = new DefinitionTrashing(state, Trashing);
         Restoring = new Restoring(state, scope, arrivals, grouping, lastValues, Trashing);
-        Moves = new MessageMoves(state, scope, _deadLetters, grouping, sharing, waiting, Trashing, routineDrops, _packing);
+        Moves = new MessageMoves(state, scope, _deadLetters, grouping, sharing, waiting, Trashing, routineDrops, unpacking);
         lastValues.Moves = Moves;
         var wills = new Wills(state, scope, arrivals, Moves);
         var removal = new QueueRemoval(state, scope, sharing, wills, Trashing, routineDrops);
         var cleanup = new Cleanup(state, scope, removal, waiting, Trashing, definitions);
-        _dispatcher = new Dispatcher(state, scope, Moves, removal, sharing, Trashing, _packing);
+        _dispatcher = new Dispatcher(state, scope, Moves, removal, sharing, Trashing, unpacking);
         _keys = new KeyedRequests(state, scope);
         var replacements = new Replacements(state, scope, _router, lastValues);
         RetainedCopies = new RetainedCopies(state, scope, arrivals, Moves, recipients);
         Publishing = new Publishing(
             state, scope, _router, space, arrivals, deduplication, replacements, recipients, RetainedCopies, routineDrops);
-        Receiving = new Receiving(state, scope, Moves, grouping, _packing);
+        Receiving = new Receiving(state, scope, Moves, grouping, unpacking);
         Subscribing = new Subscribing(state, scope, Moves, sharing, _dispatcher);
         Settling = new Settling(
-            state, scope, Moves, Subscribing, recipients, new Noting(state, scope, space), _packing, grouping, _dispatcher);
+            state, scope, Moves, Subscribing, recipients, new Noting(state, scope, space), unpacking, grouping, _dispatcher);
         Queues = new QueueChanges(state, scope, removal, Trashing);
         Topology = new TopologyChanges(state, scope, removal, arrivals, definitions);
         state.Topology.OnDeleted = Topology.OnDeleted;
         Accounts = new AccountChanges(state, scope);
         Hosts = new HostAndPolicyChanges(state, scope, Accounts, cleanup, Trashing, definitions);
         Transactions = new Transactions(state, scope, Settling, Publishing, space);
-        Purging = new Purging(state, scope, Moves, _deadLetters, Queues, Trashing, _packing);
+        Purging = new Purging(state, scope, Moves, _deadLetters, Queues, Trashing, unpacking);
         Claims = new Claims(state, scope, Subscribing, Settling, removal, wills);
         Filters = new Filters(state, scope, RetainedCopies);
-        Imports = new Imports(state, scope, space, arrivals, grouping, lastValues, Moves, _packing);
+        Imports = new Imports(state, scope, space, arrivals, grouping, lastValues, Moves, unpacking);
         SessionMoves = new SessionMoves(state, scope, Claims, Filters, RetainedCopies, Imports, removal, wills);
         state.Topology.OnLastMemberLeft = Filters.OnLastMemberLeft;
         Runs = new Runs(state, scope, Subscribing, removal, Claims);
@@ -139,7 +140,10 @@ internal sealed class RequestRules
             return known;
         }
 
+        // The rule that moves the messages asks the trash itself, because it knows what they free there.
+        _state.IsRestoring = request.IsPartOfRestore && request.Kind != OperationKind.RestoreTrash;
         RequestResult result = request.Type.Execute(request.Reader, this);
+        _state.IsRestoring = false;
         if (result.IsRefused)
         {
             return result;

@@ -41,6 +41,11 @@ internal sealed class Restoring(
             return refused;
         }
 
+        if (next.Count > 0 && CheckMemory(move, next) is { IsRefused: true } full)
+        {
+            return full;
+        }
+
         state.Events.Trash = entry.Id;
         int count = next.Count(stored => TryRestore(move, stored));
         Finish(move, count);
@@ -185,13 +190,72 @@ internal sealed class Restoring(
             return new RequestResult { Refusal = Refusal.WouldExpire };
         }
 
-        List<Queue> targets = [target];
+        return state.Check(target.Host, Resource.Messages, all.Count) is { IsRefused: true } tooMany ? tooMany
+            : state.Check(target.Host, Resource.Bytes, all.Bytes);
+    }
+
+    private RequestResult CheckMemory(Move move, List<StoredMessage> next) =>
+        state.Features.SparesRoom ? KeepWhatFits(move, next) : CheckMemoryInVersion4(move, next);
+
+    private RequestResult CheckMemoryInVersion4(Move move, List<StoredMessage> next)
+    {
+        QueueMessages all = move.Entry.Queue!.Messages;
+        List<Queue> targets = [move.Target];
         long memoryBytes = next.Sum(
             stored => Space.MemoryBytesOf(targets, all.OriginOf(stored.Position, stored.Message)) + Footprint.SharedBody
                 + (all.Groups is null ? 0 : Footprint.GroupMember));
-        return state.Check(target.Host, Resource.Messages, all.Count) is { IsRefused: true } tooMany ? tooMany
-            : state.Check(target.Host, Resource.Bytes, all.Bytes) is { IsRefused: true } tooLarge ? tooLarge
-            : state.CheckMemory(target.Host, Math.Max(memoryBytes + Footprint.Groups, all.MemoryBytes), Growth.Publish);
+        return state.CheckMemory(move.Target.Host, Math.Max(memoryBytes + Footprint.Groups, all.MemoryBytes), Growth.Publish);
+    }
+
+    /// <summary>
+    /// Shortens a step to the messages that fit into the memory, and for which the trash need not evict. They may count far more
+    /// in the target than in the trash, because they may stay unpacked there.
+    /// </summary>
+    /// <returns>A refusal if no message fits.</returns>
+    private RequestResult KeepWhatFits(Move move, List<StoredMessage> next)
+    {
+        (Queue target, QueueMessages trashed) = (move.Target, move.Entry.Queue!.Messages);
+        List<Queue> targets = [target];
+        long added = (Footprint.EarlyMessages * Footprint.EarlyMessage) + Footprint.Groups;
+        long freed = 0;
+        long margin = 0;
+        for (int count = 0; count < next.Count; count++)
+        {
+            StoredMessage stored = next[count];
+            Origin? origin = trashed.OriginOf(stored.Position, stored.Message);
+            added += Footprint.Message + Space.MemoryBytesOf(targets, origin, countsGroup: false) - target.Messages.BytesOfNext;
+            added += stored.Message.IsShared ? Footprint.SharedBody : 0;
+            added += trashed.Groups is null ? 0 : Footprint.GroupMember;
+            if (trashed.IsPacked(stored))
+            {
+                margin = MarginOf(target);
+            }
+            else
+            {
+                freed += Footprint.Message;
+            }
+
+            RequestResult result = state.CheckMemory(target.Host, added + margin, Growth.Publish);
+            result = result.IsRefused ? result : TrashRoom.Check(state, added - freed + margin);
+            if (result.IsRefused)
+            {
+                next.RemoveRange(count, next.Count - count);
+                scope.Results.LacksMemoryToUnpack |= count > 0;
+                return count == 0 ? result : default;
+            }
+        }
+
+        return default;
+    }
+
+    /// <summary>
+    /// A target that does not pack must leave room, or the next publish would evict the rest of the entry. The margin is half
+    /// that of deliveries. So a consumer without a prefetch yields first, and the target can become long and pack.
+    /// </summary>
+    private long MarginOf(Queue target)
+    {
+        bool mayStillPack = target.Messages.Count - target.Messages.Packed <= 2 * state.Memory.ManyMessages;
+        return mayStillPack ? 0 : Unpacking.MarginOf(state, target) / 2;
     }
 
     private static QueueSetting ExceededLimit(Queue target, QueueMessages all)

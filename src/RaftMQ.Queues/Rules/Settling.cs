@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Executes <see cref="Settle"/>. Only a stale fence refuses the request. Each receipt has its own result.</summary>
 internal sealed class Settling(
     EngineState state, RequestScope scope, MessageMoves moves, Subscribing subscribing, Recipients recipients, Noting noting,
-    Packing packing, Grouping grouping, Dispatcher dispatcher)
+    Unpacking unpacking, Grouping grouping, Dispatcher dispatcher)
 {
     public RequestResult Execute(in Settle settle)
     {
@@ -85,7 +85,7 @@ internal sealed class Settling(
         }
 
         // A late receipt may name a message that has been packed since its lease has ended.
-        if (settle.Outcome != SettleOutcome.Accept && packing.Check(queue, stored).IsRefused)
+        if (settle.Outcome != SettleOutcome.Accept && unpacking.Check(queue, stored).IsRefused)
         {
             return SettleResult.Stale;
         }

@@ -20,6 +20,9 @@ internal sealed class Space(EngineState state)
     /// </summary>
     private (long Added, long Freed) _plannedMemory;
 
+    /// <summary>Whether the transaction accepts a message, so that its publishes are a move.</summary>
+    private bool _plansAcceptance;
+
     /// <inheritdoc cref="Operations.Transaction.UsesHeadroom"/>
     public bool UsesHeadroom { get; set; }
 
@@ -31,7 +34,8 @@ internal sealed class Space(EngineState state)
     /// <summary>
     /// An upper bound for the memory that a message adds if it is stored in these queues, in bytes of <see cref="Footprint"/>.
     /// </summary>
-    public static long MemoryBytesOf(List<Queue> queues, Origin? origin)
+    /// <param name="countsGroup">False if the caller counts the memory of groups itself.</param>
+    public static long MemoryBytesOf(List<Queue> queues, Origin? origin, bool countsGroup = true)
     {
         long bytes = queues.Count > 1 ? Footprint.SharedBody : 0;
         foreach (Queue queue in queues)
@@ -44,7 +48,7 @@ internal sealed class Space(EngineState state)
                     + (queue.NextSequence == 1 ? QueueTable.MemoryBytesOf(queue.Name, queue.Layers) : 0);
             }
 
-            if (queue.StoresGroups)
+            if (queue.StoresGroups && countsGroup)
             {
                 bytes += queue.Messages.Groups is { Count: > 0 } ? Footprint.GroupMember : QueueGroups.BytesOf(1);
             }
@@ -102,7 +106,7 @@ internal sealed class Space(EngineState state)
     /// <summary>Checks the memory that a publish adds, together with that of the transaction so far.</summary>
     public RequestResult CheckMemory(VirtualHostState host, long memoryBytes)
     {
-        Growth growth = _plannedMemory.Freed > 0 || UsesHeadroom ? Growth.Move : Growth.Publish;
+        Growth growth = _plansAcceptance || UsesHeadroom ? Growth.Move : Growth.Publish;
         return IsGranted ? default : CheckMemory(host, memoryBytes, growth);
     }
 
@@ -151,6 +155,13 @@ internal sealed class Space(EngineState state)
         _plannedInAll = (_plannedInAll.Messages + messages, _plannedInAll.Bytes + (countsBody ? messages * length : 0));
     }
 
+    /// <summary>Counts the memory that a transaction will free by accepting a message.</summary>
+    public void PlanAcceptance(Queue queue)
+    {
+        _plansAcceptance = true;
+        PlanMemory(queue.Messages.OwesPrepayment ? 0 : -Footprint.Message);
+    }
+
     /// <summary>Counts memory that a transaction will add, or free if it is negative.</summary>
     public void PlanMemory(long bytes) =>
         _plannedMemory = (_plannedMemory.Added + Math.Max(bytes, 0), _plannedMemory.Freed - Math.Min(bytes, 0));
@@ -163,7 +174,11 @@ internal sealed class Space(EngineState state)
     }
 
     /// <summary>Forgets the planned memory.</summary>
-    public void EndReservation() => _plannedMemory = default;
+    public void EndReservation()
+    {
+        _plannedMemory = default;
+        _plansAcceptance = false;
+    }
 
     private RequestResult CheckMemory(VirtualHostState host, long memoryBytes, Growth growth) =>
         state.CheckMemory(host, memoryBytes + _plannedMemory.Added - _plannedMemory.Freed, growth);

@@ -110,6 +110,10 @@ internal sealed class TimeSteps(
             {
                 queue.Messages.UnpackRetryAtMs = 0;
             }
+            else if (queue.YieldsMemory && queue.Messages.YieldsUntilMs <= state.NowMs)
+            {
+                queue.Messages.YieldsUntilMs = 0;
+            }
             else if (queue.MayGiveUp && queue.Messages.TryGetNextToExpire(out StoredMessage ready)
                 && moves.IsExpired(queue, ready.Message))
             {

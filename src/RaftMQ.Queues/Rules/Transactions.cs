@@ -167,7 +167,11 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
             if (settle.Outcome is SettleOutcome.Accept or SettleOutcome.Discard)
             {
                 space.Plan(queue, -1, stored.Message.Length, stored.Message.BodyLength, countsBody: !stored.Message.IsShared);
-                space.PlanMemory(settle.Outcome == SettleOutcome.Accept ? -Footprint.Message : 0);
+            }
+
+            if (settle.Outcome == SettleOutcome.Accept)
+            {
+                space.PlanAcceptance(queue);
             }
         }
 

@@ -34,6 +34,19 @@ internal static class TrashRoom
         return use.Entries > entries ? (TrashResource.Entries, entries) : null;
     }
 
+    /// <summary>The memory that the state can gain before the trash must evict.</summary>
+    public static long FreeMemoryBytes(EngineState state) =>
+        state.Trash.Use is { Entries: > 0 } use ? SpareMemoryBytes(state) - use.MemoryBytes : EngineLimits.Highest;
+
+    /// <summary>Refuses memory that would make the trash evict. Publishes and new entries do not ask.</summary>
+    public static RequestResult Check(EngineState state, long bytes) => bytes <= FreeMemoryBytes(state) ? default : new()
+    {
+        Refusal = Refusal.LimitReached,
+        Resource = Resource.MemoryBytes,
+        Scope = LimitScope.Trash,
+        Limit = state.MemoryLimit,
+    };
+
     /// <summary>False if an entry of this size would not fit even into an empty trash.</summary>
     public static bool MayFit(EngineState state, long diskBytes) =>
         diskBytes < state.Limits.MaxTrashBytes && SpareMemoryBytes(state) > 0;
@@ -77,8 +90,7 @@ internal static class TrashRoom
     };
 
     /// <summary>The last quarter of the memory stays free, so that publishers never wait for an eviction.</summary>
-    private static long SpareMemoryBytes(EngineState state) =>
-        (Math.Min(state.Limits.MaxMemoryBytes, state.Limits.MemoryCeilingBytes) / 4 * 3) - state.MemoryBytes;
+    private static long SpareMemoryBytes(EngineState state) => (state.MemoryLimit / 4 * 3) - state.MemoryBytes;
 
     /// <summary>The oldest entry; if entries are too many, the smallest of the 64 oldest.</summary>
     private static TrashEntry NextInVersion3(TrashTable trash, RequestScope scope, HostTrash largest)

@@ -65,6 +65,13 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
             return null;
         }
 
+        // Programs make and drop transient queues all day. An expiry is what they have asked for.
+        bool isRoutine = !queue.Layers.Declaration.Durable && (queue.Messages.Count == 0 || cause == TrashCause.QueueExpired);
+        if (isRoutine && !queue.Host.Info.IsDeleted)
+        {
+            return null;
+        }
+
         if (queue.Host.Info.IsDeleted)
         {
             // The entry of the virtual host has the declaration, so thousands of empty queues need no entries.
@@ -121,7 +128,8 @@ internal sealed class Trashing(EngineState state, RequestScope scope)
         && (!host.Info.IsDeleted || Trash.OfDeletedHost(host.Id) is not null);
 
     public bool GoesToTrash(Queue queue) => Takes(queue.Host) && !MqttQueues.HasWills(queue.Name)
-        && queue is { Traits.UsesTrash: true, Owner: 0, Settings.AutoDelete: false, Layers.Declaration.Durable: true };
+        && queue is { Traits.UsesTrash: true, Owner: 0, Settings.AutoDelete: false }
+        && (queue.Layers.Declaration.Durable || state.Features.TrashesTransientQueues);
 
     /// <summary>
     /// Changes the overrides or the policies of a queue. If the queue now exceeds a limit, this method opens a trash entry. The

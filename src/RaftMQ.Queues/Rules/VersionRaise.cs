@@ -43,4 +43,19 @@ internal static class VersionRaise
             }
         }
     }
+
+    /// <summary>
+    /// Repairs the virtual hosts that the packing of version 4 has taken beyond their share of the memory. This may decode all
+    /// their blocks at once, because the node might not survive further entries. No later state can need it again.
+    /// </summary>
+    public static void UnpackCostlyBlocks(EngineState state)
+    {
+        HashSet<VirtualHostState> overfull = [.. state.VirtualHosts.States.Where(
+            host => state.Check(host, Resource.MemoryBytes, amount: 1).Refusal == Refusal.LimitReached)];
+        foreach (Queue queue in state.Queues.InOrder.Where(queue => queue.Messages.Packed > 0 && overfull.Contains(queue.Host)))
+        {
+            queue.Messages.UnpackCostlyBlocks();
+            state.Queues.Reindex(queue);
+        }
+    }
 }

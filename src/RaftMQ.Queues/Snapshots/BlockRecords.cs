@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>
 /// The blocks of a queue in a snapshot. The size of a range, the time of a retry and the number of blocks come first. Each block
-/// has its start, its bits and its length, and then its bytes as they are.
+/// has its start, its bits and its length, and then its bytes.
 /// </summary>
 internal static class BlockRecords
 {
@@ -13,6 +13,9 @@ internal static class BlockRecords
 
     /// <summary>Far more than 128 origins with all their notes and deaths.</summary>
     private const int MaxBytes = 64 * 1024 * 1024;
+
+    /// <summary>A bit in the length of a block, from cluster version 5 on.</summary>
+    private const int IsScrubbed = 2 * MaxBytes;
 
     public static void WriteHead(PayloadWriter writer, CapturedBlocks blocks)
     {
@@ -33,11 +36,17 @@ internal static class BlockRecords
         writer.UInt64(start);
         writer.UInt64((ulong)block.Present);
         writer.UInt64((ulong)(block.Present >> 64));
-        writer.Number(block.Encoded.Length);
+        writer.Number(block.Encoded.Length + (block.IsScrubbed ? IsScrubbed : 0));
     }
 
-    public static (ulong Start, UInt128 Present, int Bytes) Read(ref PayloadReader reader) =>
-        (reader.UInt64(), reader.UInt64() | ((UInt128)reader.UInt64() << 64), (int)reader.Number(MaxBytes));
+    public static (ulong Start, UInt128 Present, int Bytes, bool IsScrubbed) Read(ref PayloadReader reader)
+    {
+        ulong start = reader.UInt64();
+        UInt128 present = reader.UInt64() | ((UInt128)reader.UInt64() << 64);
+        (long flag, long bytes) = Math.DivRem(reader.Number(IsScrubbed + MaxBytes), IsScrubbed);
+        reader.Require(bytes <= MaxBytes);
+        return (start, present, (int)bytes, flag != 0);
+    }
 
     /// <summary>
     /// Decodes the first message that has not left. A restore reads the head of each queue before it knows the hash of the state,
@@ -56,16 +65,31 @@ internal static class BlockRecords
     /// encoding. So equal bytes prove that the block gives back what was packed.
     /// </summary>
     /// <exception cref="FormatException">The block is invalid.</exception>
-    public static void Verify(ulong start, in Block block, EngineState state)
+    public static void Verify(ulong start, in Block block, BlockWriter writer)
     {
-        List<BlockItem> items = [];
-        (block with { Present = UInt128.MaxValue }).Unpack(start, items);
-        Require(
-            items.Count > 0 && items.TrueForAll(item => item.Message.Entry > 0 && item.Message.Entry <= state.LastIndex),
-            "a packed message is in no applied entry");
-        Block again = state.Memory.BlockWriter.Write(start, CollectionsMarshal.AsSpan(items), block.Header.Entry);
+        BlockItem[] items = [.. (block with { Present = UInt128.MaxValue }).Items(start)];
+        Require(items.Length > 0, "a block has no message");
+        Block again = writer.Write(start, items, block.Header.Entry);
         Require(
             again.Encoded.AsSpan().SequenceEqual(block.Encoded) && (block.Present & ~again.Present) == 0,
             "a block does not have the messages that were packed");
+    }
+
+    /// <summary>Verifies a block of a snapshot. Of a scrubbed one, only the present messages can be decoded.</summary>
+    /// <exception cref="FormatException">The block is invalid.</exception>
+    public static void Verify(ulong start, in Block block, bool isScrubbed, EngineState state)
+    {
+        if (isScrubbed)
+        {
+            Require(block.Items(start).Count() == block.Count, "a scrubbed block lacks a message");
+        }
+        else
+        {
+            Verify(start, block, state.Memory.BlockWriter);
+        }
+
+        Require(
+            block.Messages(start).All(message => message.Entry > 0 && message.Entry <= state.LastIndex),
+            "a packed message is in no applied entry");
     }
 }

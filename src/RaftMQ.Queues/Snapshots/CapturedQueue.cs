@@ -10,6 +10,8 @@ internal sealed class CapturedQueue(Queue queue)
 
     public CapturedBlocks? PackedParked { get; } = queue.Messages.CaptureBlocks(Holder.Parked);
 
+    public PackingState Packing { get; } = queue.Messages.Packing;
+
     public long PackedMemoryBytes { get; } = queue.Messages.PackedMemoryBytes;
 
     public IEnumerable<(ulong Start, Block Block)> Blocks =>

@@ -78,13 +78,17 @@ internal sealed partial class SnapshotDecoder
             yield return step;
         }
 
-        (bool hasReady, bool hasParked) = features.PacksMessages ? Next((ref PayloadReader reader) => reader.Flags()) : default;
+        (bool hasReady, bool hasParked, bool hasPacking) =
+            features.PacksMessages ? Next((ref PayloadReader reader) => reader.ThreeFlags()) : default;
+        PackingState packing = hasPacking ? Next(PackingState.Read) : default;
         IEnumerable<Step> packedReady = hasReady ? Blocks(queue, messages, holder: 0, lender?.PackedReady) : [];
         IEnumerable<Step> packedParked = hasParked ? Blocks(queue, messages, Holder.Parked, lender?.PackedParked) : [];
         foreach (Step step in packedReady.Concat(packedParked).Concat(Keys(queue.Ids, lender?.Ids)))
         {
             yield return step;
         }
+
+        queue.Messages.Packing = packing;
     }
 
     private IEnumerable<Step> Blocks(Queue queue, MessageDecoder messages, ulong holder, CapturedBlocks? lender)
@@ -100,7 +104,7 @@ internal sealed partial class SnapshotDecoder
         using IEnumerator<(ulong Start, Block Block)>? lent = lender?.Blocks.Items().GetEnumerator();
         for (ulong? last = null; count > 0; count--)
         {
-            (ulong start, UInt128 present, int bytes) = Next(BlockRecords.Read);
+            (ulong start, UInt128 present, int bytes, bool isScrubbed) = Next(BlockRecords.Read);
             Require(start == packed.StartOf(start) && (last is null || start > last) && present != 0, "a block is out of place");
             byte[] encoded = lent?.MoveNext() == true ? lent.Current.Block.Encoded : new byte[bytes];
             for (int at = 0; at < bytes; at += BlockRecords.PieceBytes)
@@ -116,10 +120,10 @@ internal sealed partial class SnapshotDecoder
                 yield return default;
             }
 
-            var block = Block.Of(encoded, present);
+            Block block = lent?.Current.Block ?? (isScrubbed ? BlockScrubber.Read(encoded, present) : Block.Of(encoded, present));
             if (block.Header.Entry > VerifiedUpTo)
             {
-                BlockRecords.Verify(start, block, _state);
+                BlockRecords.Verify(start, block, isScrubbed, _state);
             }
 
             if (last is null)

@@ -142,7 +142,7 @@ internal sealed partial class SnapshotDecoder(ClusterFeatures features, bool isD
 
     private void RequireMemory(long bytes)
     {
-        if (bytes > limit?.MaxBytes)
+        if (limit?.Allows(bytes, _state.Limits, features) == false)
         {
             throw limit.Refusal(_statedBytes, _state.Limits);
         }

@@ -28,6 +28,7 @@ internal sealed class SnapshotEncoder(CapturedState state, ClusterFeatures featu
     public const int FingerprintPartBytes = 1024;
 
     private readonly PayloadWriter _writer = new(chunkBytes);
+    private readonly BlockWriter _blockWriter = new();
 
     public IEnumerable<ReadOnlyMemory<byte>> Encode()
     {
@@ -312,7 +313,12 @@ internal sealed class SnapshotEncoder(CapturedState state, ClusterFeatures featu
 
         if (features.PacksMessages)
         {
-            _writer.Flags(queue.PackedReady is not null, queue.PackedParked is not null);
+            _writer.Flags(queue.PackedReady is not null, queue.PackedParked is not null, queue.Packing != default);
+        }
+
+        if (queue.Packing != default)
+        {
+            queue.Packing.Write(_writer);
         }
 
         foreach (Step step in Records(queue.PackedReady).Concat(Records(queue.PackedParked)).Concat(Records(queue.Ids)))
@@ -329,8 +335,9 @@ internal sealed class SnapshotEncoder(CapturedState state, ClusterFeatures featu
         }
 
         BlockRecords.WriteHead(_writer, packed);
-        foreach ((ulong start, Block block) in packed.Blocks.Items())
+        foreach ((ulong start, Block stored) in packed.Blocks.Items())
         {
+            Block block = features.ScrubsBlocks ? BlockScrubber.Scrub(start, stored, _blockWriter) : stored;
             BlockRecords.Write(_writer, start, block);
             for (int at = 0; at < block.Encoded.Length; at += BlockRecords.PieceBytes)
             {

@@ -12,6 +12,9 @@ internal sealed class EngineMemory(CaptureVersions versions, bool storesItems)
     /// <inheritdoc cref="EngineLimits.BlockPositions"/>
     public int BlockPositions { get; set; } = EngineLimits.Default.BlockPositions;
 
+    /// <summary>A client that holds so many messages has a backlog that is worth packing. Default 2,048.</summary>
+    public int ManyMessages => 16 * BlockPositions;
+
     public BlockWriter BlockWriter { get; } = new();
 
     public CaptureVersions Versions { get; } = versions;

@@ -30,6 +30,12 @@ internal sealed class EngineState
 
     public long MemoryBytesWithTrash => MemoryBytes + Trash.Use.MemoryBytes;
 
+    /// <summary>The lower one of the memory's limit and its ceiling.</summary>
+    public long MemoryLimit => Math.Min(Limits.MaxMemoryBytes, Limits.MemoryCeilingBytes);
+
+    /// <summary>Whether the current request is a definition that <see cref="Request.IsPartOfRestore"/>.</summary>
+    public bool IsRestoring { get; set; }
+
     public EngineLimits Limits
     {
         get;
@@ -219,7 +225,8 @@ internal sealed class EngineState
     {
         long kept = ReserveOf(host.Used(Resource.MemoryBytes) + bytes, growth);
         long ceiling = growth == Growth.Consuming ? long.MaxValue : Limits.MemoryCeilingBytes;
-        return bytes <= 0 ? default : Check(host, Resource.MemoryBytes, bytes + kept, ceiling: ceiling);
+        RequestResult result = bytes <= 0 ? default : Check(host, Resource.MemoryBytes, bytes + kept, ceiling: ceiling);
+        return result.IsRefused ? result : CheckRestore(bytes);
     }
 
     /// <summary>The bytes that must stay free beside the used bytes of a virtual host.</summary>
@@ -247,7 +254,8 @@ internal sealed class EngineState
     /// </summary>
     /// <param name="bytes">The additional memory.</param>
     /// <param name="bytesOfKind">The memory that objects of the same kind already use.</param>
-    public RequestResult CheckCluster(long bytes, long bytesOfKind) => bytes <= 0 || FitsCluster(bytes, bytesOfKind) ? default
+    public RequestResult CheckCluster(long bytes, long bytesOfKind) => bytes <= 0 || FitsCluster(bytes, bytesOfKind)
+        ? CheckRestore(bytes)
         : Reached(Resource.MemoryBytes, LimitScope.Cluster, Limits.MaxMemoryBytes);
 
     /// <summary>
@@ -272,6 +280,10 @@ internal sealed class EngineState
             ? Reached(Resource.Consumers, LimitScope.UserShare, Limits.MaxConsumers)
             : refused;
     }
+
+    /// <summary>A restore stops a little before the trash would evict. The next publish would otherwise cause that.</summary>
+    private RequestResult CheckRestore(long bytes) =>
+        IsRestoring && bytes > 0 ? TrashRoom.Check(this, bytes + (MemoryLimit / Parts)) : default;
 
     private bool FitsCluster(long bytes, long bytesOfKind) =>
         MemoryBytes + bytes <= Limits.MaxMemoryBytes || bytesOfKind <= Limits.MaxMemoryBytes / ReserveDivisor;

@@ -33,6 +33,7 @@ internal static class HashSeeds
     public const int Trash = 26;
     public const int Import = 27;
     public const int Block = 28;
+    public const int Packing = 29;
 
     private const int KindBits = 8;
 

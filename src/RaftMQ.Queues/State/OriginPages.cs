@@ -26,10 +26,12 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     /// Adds a message to the group of its neighbour, or begins a new group. A message that returns from the trash, or gets
     /// notes, may lie in the middle of its former group. If its origin differs now, it splits that group.
     /// </summary>
-    public void Add(ulong position, Origin origin)
+    /// <param name="joinsAcrossGaps">Whether the message may join a group that does not reach its position.</param>
+    public void Add(ulong position, Origin origin, bool joinsAcrossGaps = false)
     {
         bool hasBefore = _pages.TryGetBefore(position, out ulong previous, out Reference before);
-        if (hasBefore && (previous == position - 1 || HasLaterMember(before, position)) && before.Origin.Equals(origin))
+        bool isNeighbour = hasBefore && (joinsAcrossGaps || previous == position - 1 || HasLaterMember(before, position));
+        if (isNeighbour && before.Origin.Equals(origin))
         {
             Add(position, before with { BeginsPart = false }, beginsGroup: false);
             return;
@@ -67,6 +69,31 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
         // The old group ends if the message is its only member, and becomes two groups if the message is in its middle.
         int groups = (HasEarlierMember(old, position) ? 1 : 0) + (HasLaterMember(old, position + 1) ? 1 : 0);
         return origin.MemoryBytes + ((groups - 1L) * old.Origin.MemoryBytes);
+    }
+
+    /// <summary>The memory that is freed if these messages leave. A group counts only if all its members leave.</summary>
+    /// <param name="items">Sorted by position.</param>
+    public long BytesFreedBy(ReadOnlySpan<BlockItem> items)
+    {
+        long bytes = 0;
+
+        // The next member of a group whose earlier members all leave; 0 if there is none.
+        ulong nextOfLeavingGroup = 0;
+        foreach ((ulong position, _, Origin? origin) in items)
+        {
+            if (origin is null)
+            {
+                continue;
+            }
+
+            _pages.TryGet(position, out Reference member);
+            bool earlierLeave = position == nextOfLeavingGroup || !HasEarlierMember(member, position);
+            bool hasLater = _pages.TryGetFrom(position + 1, out ulong place, out Reference next) && next.Continues(member);
+            bytes += origin.ReferenceBytes + (earlierLeave && !hasLater ? origin.MemoryBytes : 0);
+            nextOfLeavingGroup = earlierLeave && hasLater ? place : 0;
+        }
+
+        return bytes;
     }
 
     /// <summary>Adds the next origin of a snapshot, which says where the groups begin.</summary>

@@ -72,6 +72,18 @@ internal sealed class Queue(
     /// </summary>
     public bool AwaitsMemory => Messages.UnpackRetryAtMs != 0;
 
+    /// <summary>
+    /// Whether the clients of the queue hold all the memory that optional work may use. Until a message leaves its state or a
+    /// timer ends, only consumers that hold nothing get a message.
+    /// </summary>
+    public bool YieldsMemory => Messages.YieldsUntilMs != 0;
+
+    /// <summary>Whether receives hold a block's worth of messages. A receive without a lease has a cancelled consumer.</summary>
+    public bool HasBusyReceivers => Messages.Leased + Consumers.Count - Consumers.Subscribed >= memory.BlockPositions;
+
+    /// <summary>The consumer that gets the next ready message; 0 for none.</summary>
+    public ulong NextConsumer => Consumers.Next(this, idle: YieldsMemory);
+
     /// <summary>Whether ready messages may expire or be evicted now. A message that is only dropped needs no memory.</summary>
     public bool MayGiveUp => !AwaitsMemory || Settings.DeadLetters is null;
 
@@ -298,7 +310,7 @@ internal sealed class Queue(
     /// <summary>Whether serving the queue would change something.</summary>
     public bool HasWork => Consumers.FirstEnded != 0 || Consumers.FirstCalled != 0
         || (Messages.Isolated > 0 && Consumers.Next(this, idle: true) != 0)
-        || (HasDeliverable && Consumers.Next(this, idle: false) != 0)
+        || (HasDeliverable && NextConsumer != 0)
         || ((IsOverfull || (Settings.Type == QueueType.Classic && HeadCannotWait)) && MayGiveUp)
         || NextDeadLetterMs == 0 || HasTooManyParked || NextWaiter is not null;
 
@@ -397,6 +409,7 @@ internal sealed class Queue(
             }
 
             due = AwaitsMemory ? Math.Min(due, Messages.UnpackRetryAtMs) : due;
+            due = YieldsMemory ? Math.Min(due, Messages.YieldsUntilMs) : due;
 
             // A message has expired when log time is after its deadline.
             return MayGiveUp && Messages.TryGetNextToExpire(out StoredMessage next)

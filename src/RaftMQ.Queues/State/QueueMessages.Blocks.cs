@@ -7,25 +7,59 @@ internal sealed partial class QueueMessages
     /// <summary>Null while no such message is packed.</summary>
     private PackedMessages? _packedReady;
     private PackedMessages? _packedParked;
+    private PackingState _packing;
+
+    /// <summary>Whether <see cref="_packing"/> is not the default. Each delivery asks that.</summary>
+    private bool _hasPacking;
+
+    /// <summary>
+    /// The last message that was detached from a block, and the memory that this has added. If the message leaves in the same
+    /// request, it only gives that memory back.
+    /// </summary>
+    private (ulong Position, long Bytes) _lastUnpacked;
 
     public long Packed => (_packedReady?.Count ?? 0) + (_packedParked?.Count ?? 0);
 
-    public long PackedMemoryBytes => (_packedReady?.MemoryBytes ?? 0) + (_packedParked?.MemoryBytes ?? 0) + PrepaidBytes;
+    /// <summary>The <see cref="Footprint"/> of all ordinary messages, with their origins.</summary>
+    public long OrdinaryBytes => BytesOf(_counted) + _origins.MemoryBytes;
+
+    public long PackedMemoryBytes => (_packedReady?.MemoryBytes ?? 0) + (_packedParked?.MemoryBytes ?? 0) + UnusedPrepayment;
 
     /// <summary>The bytes of all blocks in a snapshot.</summary>
-    public long PackedSnapshotBytes => (_packedReady?.SnapshotBytes ?? 0) + (_packedParked?.SnapshotBytes ?? 0);
+    public long PackedSnapshotBytes => (_packedReady?.SnapshotBytes ?? 0) + (_packedParked?.SnapshotBytes ?? 0)
+        + (_hasPacking ? PackingState.MaxEncodedBytes : 0);
+
+    /// <summary>Whether all messages are ready or packed.</summary>
+    public bool HoldsNothing => _held.Count == 0;
 
     /// <summary>
-    /// Whether <see cref="Pack"/> has work. Groups, keys and expiries have indexes of single messages, and so prevent packing.
+    /// The memory that a queue with ready blocks counts in advance, so that it can deliver even if the memory is full.
     /// </summary>
-    public bool NeedsPacking => (IsLong(_ready.Count, Ready) || IsLong(_heldByQueue[Holder.Parked], Parked))
-        && Groups is not { Count: > 0 } && !_origins.HasKeys && _expiries is null && !isDelayQueue;
+    public long Prepayment => PrepaymentFor(_packedReady?.Positions ?? 0);
 
-    /// <summary>
-    /// Whether the head may be unpacked without a check of the memory. The queue has paid for a few ordinary messages in advance.
-    /// It can always hold one, so that its consumers can free memory.
-    /// </summary>
-    public bool HasPaidForHead => _held.Count == 0 || BytesOf(_counted) + _origins.MemoryBytes < PrepaidBytes;
+    public long UnusedPrepayment => Math.Max(0, Prepayment - _packing.UsedPrepayment);
+
+    /// <summary>Whether a message that leaves may free nothing, because its memory first restores the prepayment.</summary>
+    public bool OwesPrepayment => _packing.UsedPrepayment > 0;
+
+    public PackingState Packing
+    {
+        get => _packing;
+        set
+        {
+            host.CountSize(-UnusedPrepayment, -PackedSnapshotBytes);
+            _packing = value;
+            _hasPacking = value != default;
+            host.CountSize(UnusedPrepayment, PackedSnapshotBytes);
+        }
+    }
+
+    /// <inheritdoc cref="PackingState.YieldsUntilMs"/>
+    public long YieldsUntilMs
+    {
+        get => _packing.YieldsUntilMs;
+        set => Packing = _packing with { YieldsUntilMs = value };
+    }
 
     /// <inheritdoc cref="PackedMessages.RetryAtMs"/>
     public long UnpackRetryAtMs
@@ -34,29 +68,20 @@ internal sealed partial class QueueMessages
         set => _packedReady?.RetryAtMs = value;
     }
 
-    /// <summary>The trash delivers nothing.</summary>
-    private long PrepaidBytes => _packedReady is null || host.IsLedger ? 0 : (long)_packedReady.Positions * Footprint.Unpacked;
+    private ulong HashOfPacking => _hasPacking ? _packing.HashIn(queue) : 0;
 
     public bool IsPacked(in StoredMessage stored) => PackedOf(stored.Holder)?.Contains(stored.Position) == true;
 
-    /// <summary>
-    /// Packs the first ordinary messages: at least half as many as a block holds, and then up to a range's end.
-    /// </summary>
-    /// <param name="entry">The index of the current log entry.</param>
-    /// <param name="onUnshared">Gets the position of each message that was the last with its shared body.</param>
-    /// <returns>The steps of <see cref="Work"/>.</returns>
-    public long Pack(ulong entry, Action<ulong> onUnshared)
-    {
-        Invariant.Require(NeedsPacking, "only a long queue is packed");
-        ulong holder = IsLong(_ready.Count, Ready) ? 0 : Holder.Parked;
-        long packedBefore = Packed;
-        long steps = 0;
-        while (2 * (Packed - packedBefore) < memory.BlockPositions && TryGetOrdinary(holder, 0, out StoredMessage first))
-        {
-            steps += PackRange(first, entry, onUnshared);
-        }
+    /// <summary>An upper bound for the memory that a packed message adds as an ordinary one.</summary>
+    public long BytesOfUnpacking(in StoredMessage stored) => BytesOfNext
+        + (stored.Message.HasOrigin ? _origins.BytesOfReplacing(stored.Position, OriginOf(stored.Position, stored.Message)!) : 0);
 
-        return steps;
+    /// <summary>Turns a packed ready message into an ordinary one, and pays for it with the prepayment.</summary>
+    public void UnpackPrepaid(in StoredMessage stored)
+    {
+        long bytes = Unpack(_packedReady!, stored);
+        AddReady(stored.Position, stored.Message);
+        Packing = _packing with { UsedPrepayment = Math.Clamp(_packing.UsedPrepayment + bytes, 0, Prepayment) };
     }
 
     /// <summary>Begins the blocks of a holder. The caller must add at least one.</summary>
@@ -79,12 +104,31 @@ internal sealed partial class QueueMessages
 
     public CapturedBlocks? CaptureBlocks(ulong holder) => PackedOf(holder)?.Capture();
 
-    /// <summary>
-    /// With blocks of 128, a queue is packed from 2,048 messages on, whenever 192 are ordinary. So the newest range is complete.
-    /// </summary>
-    private bool IsLong(long ordinary, long all) =>
-        2 * ordinary >= 3L * memory.BlockPositions && 8 * all >= (long)memory.BlockPositions * memory.BlockPositions
-        && memory.Features.PacksMessages;
+    /// <summary>The trash delivers nothing.</summary>
+    private long PrepaymentFor(int positions) => host.IsLedger ? 0 : (long)positions * Footprint.Unpacked;
+
+    /// <summary>Memory that the queue has freed first restores its prepayment.</summary>
+    private void Repay(long freedBytes)
+    {
+        if (OwesPrepayment && freedBytes > 0)
+        {
+            Packing = _packing with { UsedPrepayment = Math.Max(0, _packing.UsedPrepayment - freedBytes) };
+        }
+    }
+
+    /// <summary>A message has left its state. It may free memory, or return as the head, so all waits end.</summary>
+    private void OnDetached(ulong holder, bool wasPacked)
+    {
+        UnpackRetryAtMs = 0;
+        if (!_hasPacking)
+        {
+            return;
+        }
+
+        PackingState packing = _packing with { YieldsUntilMs = 0 };
+        bool mayBeSkipped = !wasPacked && holder is 0 or Holder.Parked;
+        Packing = mayBeSkipped ? packing.With(holder, packing.PassOf(holder).WithoutOneMessage) : packing;
+    }
 
     private PackedMessages? PackedOf(ulong holder) => holder switch
     {
@@ -97,9 +141,10 @@ internal sealed partial class QueueMessages
     {
         if (holder == 0)
         {
-            host.CountSize(-PrepaidBytes, 0);
+            host.CountSize(-UnusedPrepayment, 0);
             _packedReady = packed;
-            host.CountSize(PrepaidBytes, 0);
+            host.CountSize(UnusedPrepayment, 0);
+            Packing = _packing with { UsedPrepayment = 0 };
         }
         else
         {
@@ -129,68 +174,19 @@ internal sealed partial class QueueMessages
         return isFound;
     }
 
-    /// <summary>Writes one block with the ordinary messages of a range, and those that the range has packed already.</summary>
-    private long PackRange(StoredMessage next, ulong entry, Action<ulong> onUnshared)
+    private void RemoveBlock(PackedMessages packed, ulong start, in Block block)
     {
-        PackedMessages packed = PackedOf(next.Holder) ?? BeginBlocks(next.Holder, memory.BlockPositions);
-        ulong holder = next.Holder;
-        ulong start = packed.StartOf(next.Position);
-        List<BlockItem> items = new(packed.Positions);
-        for (bool isFound = true; isFound && packed.StartOf(next.Position) == start;
-            isFound = TryGetOrdinary(holder, next.Position + 1, out next))
-        {
-            items.Add(new BlockItem(next.Position, next.Message, next.Message.HasOrigin ? _origins.Find(next.Position) : null));
-        }
-
-        // Find the last copies before any copy is released, because the queue may have two of one body.
-        BlockItem[] ordinary = [.. items];
-        bool hasBlock = packed.TryGetBlock(start, out Block old);
-        if (hasBlock)
-        {
-            old.Unpack(start, items);
-            items.Sort(static (one, other) => one.Position.CompareTo(other.Position));
-        }
-
-        Unshare(CollectionsMarshal.AsSpan(items), onUnshared);
-        foreach ((ulong position, Message message, _) in ordinary)
-        {
-            RemoveOrdinary(new StoredMessage(position, message, holder, holder == 0 ? 0 : long.MaxValue));
-            Forget(position, message);
-        }
-
-        if (hasBlock)
-        {
-            CountShared(start, old, -1);
-            CountPacked(packed, -1);
-            packed.Remove(start, old);
-            CountPacked(packed, 1);
-        }
-
-        Block block = memory.BlockWriter.Write(start, CollectionsMarshal.AsSpan(items), entry);
-        AddBlock(packed, start, block);
-        return Work.Queue + (items.Count * Work.Packing) + (block.Encoded.Length / Work.BytesPerStep);
-    }
-
-    /// <summary>
-    /// The last copy of a body needs no reference count, which would cost more than the packed message. A copy that returns from
-    /// the trash then counts the same bytes again.
-    /// </summary>
-    private void Unshare(Span<BlockItem> items, Action<ulong> onUnshared)
-    {
-        for (int i = 0; i < items.Length; i++)
-        {
-            BlockItem item = items[i];
-            if (item.Message.IsShared && !host.IsLedger && memory.SharedBodies.IsLast(item.Message))
-            {
-                items[i] = item with { Message = item.Message.Unshared() };
-                onUnshared(item.Position);
-            }
-        }
+        CountShared(start, block, -1);
+        CountPacked(packed, -1);
+        packed.Remove(start, block);
+        CountPacked(packed, 1);
     }
 
     /// <summary>Turns a packed message into an ordinary one that is detached.</summary>
-    private void Unpack(PackedMessages packed, in StoredMessage stored)
+    /// <returns>The memory that this adds, without the prepayment. It is negative if a block has ended.</returns>
+    private long Unpack(PackedMessages packed, in StoredMessage stored)
     {
+        long bytesBefore = OrdinaryBytes + packed.MemoryBytes;
         (ulong position, Message message) = (stored.Position, stored.Message);
         if (message.HasOrigin)
         {
@@ -209,6 +205,8 @@ internal sealed partial class QueueMessages
         {
             SetPacked(stored.Holder, null);
         }
+
+        return OrdinaryBytes + packed.MemoryBytes - bytesBefore;
     }
 
     private void CountPacked(PackedMessages packed, int sign)

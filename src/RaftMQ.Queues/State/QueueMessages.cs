@@ -91,7 +91,7 @@ internal sealed partial class QueueMessages(EngineMemory memory, VirtualHostStat
     public KeyIndex? Keys => _origins.Keys;
 
     public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash + (Groups?.Hash ?? 0)
-        + (_packedReady?.Hash ?? 0) + (_packedParked?.Hash ?? 0);
+        + (_packedReady?.Hash ?? 0) + (_packedParked?.Hash ?? 0) + HashOfPacking;
 
     /// <summary>
     /// The total body size of the messages of one holder, in bytes. The holder is one of <see cref="Holder.Delayed"/> to
@@ -138,16 +138,19 @@ internal sealed partial class QueueMessages(EngineMemory memory, VirtualHostStat
     /// <returns>Whether the message was packed.</returns>
     public bool Remove(in StoredMessage stored)
     {
-        // The message may free memory, or return as the head.
-        UnpackRetryAtMs = 0;
-        if (IsPacked(stored))
+        bool wasPacked = IsPacked(stored);
+        if (wasPacked)
         {
-            Unpack(PackedOf(stored.Holder)!, stored);
-            return true;
+            _lastUnpacked = (stored.Position, Unpack(PackedOf(stored.Holder)!, stored));
+        }
+        else
+        {
+            RemoveOrdinary(stored);
+            _lastUnpacked = _lastUnpacked.Position == stored.Position ? default : _lastUnpacked;
         }
 
-        RemoveOrdinary(stored);
-        return false;
+        OnDetached(stored.Holder, wasPacked);
+        return wasPacked;
     }
 
     /// <summary>
@@ -183,12 +186,18 @@ internal sealed partial class QueueMessages(EngineMemory memory, VirtualHostStat
     /// </summary>
     public void Forget(ulong position, in Message message)
     {
-        CountOrdinary(message, -1);
-        CountShared(message, -1);
-        Groups?.Remove(position);
-        if (message.HasOrigin)
+        if (!_hasPacking)
         {
-            _origins.Remove(position);
+            Release(position, message);
+            return;
+        }
+
+        long bytesBefore = OrdinaryBytes - (_lastUnpacked.Position == position ? _lastUnpacked.Bytes : 0);
+        Release(position, message);
+        Repay(bytesBefore - OrdinaryBytes);
+        if (_counted + Packed == 0)
+        {
+            Packing = default;
         }
     }
 
@@ -205,6 +214,8 @@ internal sealed partial class QueueMessages(EngineMemory memory, VirtualHostStat
         Groups?.Clear();
         _packedReady = null;
         _packedParked = null;
+        _packing = default;
+        _hasPacking = false;
         Array.Clear(_heldByQueue);
         Array.Clear(_bodyBytes);
         (_counted, HeldBodyBytes, Leased) = (0, 0, 0);
@@ -314,7 +325,8 @@ internal sealed partial class QueueMessages(EngineMemory memory, VirtualHostStat
     }
 
     public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash()
-        + (Groups?.ComputeHash() ?? 0) + (_packedReady?.ComputeHash() ?? 0) + (_packedParked?.ComputeHash() ?? 0);
+        + (Groups?.ComputeHash() ?? 0) + (_packedReady?.ComputeHash() ?? 0) + (_packedParked?.ComputeHash() ?? 0)
+        + HashOfPacking;
 
     /// <summary>Finds the first message at or after a position, whoever holds it.</summary>
     public bool TryGetFrom(ulong position, out StoredMessage stored)
@@ -327,6 +339,17 @@ internal sealed partial class QueueMessages(EngineMemory memory, VirtualHostStat
         }
 
         return OrPacked(_packedParked, position, isFound, ref stored);
+    }
+
+    private void Release(ulong position, in Message message)
+    {
+        CountOrdinary(message, -1);
+        CountShared(message, -1);
+        Groups?.Remove(position);
+        if (message.HasOrigin)
+        {
+            _origins.Remove(position);
+        }
     }
 
     private void RemoveOrdinary(in StoredMessage stored)

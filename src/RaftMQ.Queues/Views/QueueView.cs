@@ -37,6 +37,9 @@ public readonly struct QueueView
     /// <inheritdoc cref="Queue.AwaitsMemory"/>
     public bool AwaitsMemory => _queue.AwaitsMemory;
 
+    /// <inheritdoc cref="Queue.YieldsMemory"/>
+    public bool YieldsMemory => _queue.YieldsMemory;
+
     /// <summary>What the messages count towards <see cref="EngineLimits.MaxMemoryBytes"/>.</summary>
     public long MemoryBytes => _queue.Messages.MemoryBytes;
 

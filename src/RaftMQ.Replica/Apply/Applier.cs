@@ -56,7 +56,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
             work < context.Options.MaxWorkPerTurn && TryApplyNext(out LogEntry entry, out bool hasResults);
             work += _work)
         {
-            context.Options.Heap.Require(context.Machine.MemoryBytes, context.Machine.Limits);
+            context.Options.Heap.Require(context.Machine);
             snapshots.OnApplied(entry, _work);
             context.Ports.OnApplied();
             if (entry.Kind == EntryKind.Bootstrap)

@@ -33,20 +33,21 @@ public readonly record struct Heap(long Bytes)
     /// </summary>
     public long MaxBudgetBytes => MaxStateBytes / 5 * 4;
 
-    /// <summary>Throws if a state is too large for this heap.</summary>
-    /// <param name="stateBytes">See <see cref="QueueEngine.MemoryBytes"/>.</param>
+    internal StateLimit StateLimit => new(MaxStateBytes, MaxBytesAfterPacking: Bytes - FixedBytes, Refusal);
+
+    /// <summary>Throws if the queues of an engine are too large for this heap.</summary>
     /// <exception cref="StorageRefusedException">The state does not fit. The message says how much memory the process
     /// needs.</exception>
-    public void Require(long stateBytes, EngineLimits limits)
+    public void Require(QueueEngine engine)
     {
-        if (stateBytes > MaxStateBytes)
+        if (engine.MemoryBytes > MaxStateBytes && !StateLimit.Allows(engine.MemoryBytes, engine.Limits, engine.Features))
         {
-            throw Refusal(stateBytes, limits);
+            throw Refusal(engine.MemoryBytes, engine.Limits);
         }
     }
 
     /// <summary>The error for a state that does not fit.</summary>
-    internal StorageRefusedException Refusal(long stateBytes, EngineLimits limits)
+    private StorageRefusedException Refusal(long stateBytes, EngineLimits limits)
     {
         string largest = limits.MaxMemoryBytes > stateBytes && limits.MaxMemoryBytes < EngineLimits.Highest
             ? $". Later log entries may make the queues grow to {Needs(limits.MaxMemoryBytes)}"

@@ -85,7 +85,7 @@ public sealed record MinorityRecovery(
                     cuts.OnAppliedAfterGap?.Invoke(requests, results);
                 }
 
-                folder.Heap.Require(machine.MemoryBytes, machine.Limits);
+                folder.Heap.Require(machine);
             }
 
             applied = entries[^1].Index;

@@ -51,8 +51,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     {
         VersionCheck.Require(metadata.Configurations, understands, $"the snapshot up to entry {metadata.Last}");
         RequireConfigurations(metadata);
-        StateLimit? limit = heap is { } own ? new StateLimit(own.MaxStateBytes, own.Refusal) : null;
-        QueueEngine machine = QueueEngine.Restore(chunks, metadata.StateHash, FeaturesOf(metadata), limit);
+        QueueEngine machine = QueueEngine.Restore(chunks, metadata.StateHash, FeaturesOf(metadata), heap?.StateLimit);
         using EngineSnapshot state = machine.Capture();
         RequireNotNewer(metadata, state.LastIndex, state.LastTimeMs);
         return new RestoredState(machine, metadata, bytes, LiveIn(state));

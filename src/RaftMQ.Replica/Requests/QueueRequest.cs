@@ -139,4 +139,7 @@ public readonly record struct QueueRequest
             SettledQueue = operation is Settle settle ? settle.Queue : 0,
             Stores = key.IsEmpty ? operation.Stores : operation.Stores.WithKey(),
         };
+
+    /// <inheritdoc cref="Request.AsPartOfRestore"/>
+    public QueueRequest AsPartOfRestore() => this with { Encoded = Request.AsPartOfRestore(Encoded.Span) };
 }

@@ -3,6 +3,7 @@ using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
+using RaftMQ.Simulation.Invariants;
 
 namespace RaftMQ.Queues.Tests.Blocks;
 
@@ -25,11 +26,10 @@ public sealed class BlockTests
         BlockItem[] left = [.. items.Where((_, at) => seed % 2 == 0 || at == 0 || random.Next(3) > 0)];
         block = block with { Present = left.Aggregate(UInt128.Zero, (bits, item) => bits | Block.BitOf(Start, item.Position)) };
 
-        List<BlockItem> unpacked = [];
-        block.Unpack(Start, unpacked);
+        BlockItem[] unpacked = [.. block.Items(Start)];
 
         unpacked.ShouldBe(left);
-        BlockRecords.Verify(Start, block, _state);
+        BlockRecords.Verify(Start, block, isScrubbed: false, _state);
         Message[] parts = [.. block.Contents(Start)];
         left.ShouldAllBe(item => parts.Any(part => Covers(part, item.Message)));
         parts.Sum(part => (long)part.Length).ShouldBeLessThanOrEqualTo(left.Sum(item => item.Message.Length + 255L));
@@ -45,9 +45,37 @@ public sealed class BlockTests
         byte[] changed = [.. block.Encoded];
         changed[random.Next(1, changed.Length)] ^= (byte)random.Next(1, 256);
 
-        Exception refusal = Should.Throw<Exception>(() => BlockRecords.Verify(Start, Block.Of(changed, block.Present), _state));
+        Exception refusal = Should.Throw<Exception>(
+            () => BlockRecords.Verify(Start, Block.Of(changed, block.Present), isScrubbed: false, _state));
 
         refusal.ShouldBeAssignableTo<SystemException>("the decoder reports these as a damaged snapshot");
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_scrubbed_block_has_only_the_keys_of_its_present_messages_and_stands_for_the_same_hash(int seed)
+    {
+        var random = new Random(seed);
+        BlockItem[] items =
+        [
+            .. RandomItems(random).Select((item, at) => item.Origin is null ? item
+                : item with { Origin = OriginOf(Marks.Of(at / (1 + (seed % 3))), random.Next(3), random.Next(3) * 100_000L) }),
+        ];
+        Block block = _writer.Write(Start, items, entry: 7);
+        Block restored = block;
+        for (int round = 0; round < 3; round++)
+        {
+            items = [.. items.Where(item => item == items[^1] || random.Next(3) > 0)];
+            UInt128 present = items.Aggregate(UInt128.Zero, (bits, item) => bits | Block.BitOf(Start, item.Position));
+
+            byte[] bytes = BlockScrubber.Scrub(Start, restored with { Present = present }, _writer).Encoded;
+            restored = BlockScrubber.Read(bytes, present);
+
+            restored.Items(Start).ShouldBe(items);
+            (restored.EncodedHash, restored.MemoryBytes).ShouldBe((block.EncodedHash, block.MemoryBytes));
+            Marks.In(bytes).Except(items.SelectMany(item => Marks.In((item.Origin?.Encoded ?? default).Span))).ShouldBeEmpty();
+            bytes.ShouldBe(BlockScrubber.Scrub(Start, block with { Present = present }, _writer).Encoded, "on every node");
+        }
     }
 
     [Theory]

@@ -53,7 +53,7 @@ public sealed class PackingTests
         _engine.Wait(5_000);
         held.Count.ShouldBeInRange(20, Backlog / 2);
         _engine.Engine.MemoryBytes.ShouldBeLessThanOrEqualTo(limit);
-        _engine.Engine.CanReceiveFrom(Name).ShouldBeFalse();
+        _engine.Engine.ViewOf(Name)!.Value.YieldsMemory.ShouldBeTrue();
         while (held.Count > 0)
         {
             received.AddRange(held.Select(delivery => _engine.BodyOf(delivery.Message)));

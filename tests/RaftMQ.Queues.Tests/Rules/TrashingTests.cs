@@ -31,6 +31,33 @@ public sealed class TrashingTests
         engine.Engine.TrashOf(0).ShouldBeEmpty();
     }
 
+    [Theory]
+    [InlineData(4, 0)]
+    [InlineData(5, 1)]
+    public void The_purge_and_the_deletion_of_a_queue_that_is_not_durable_go_to_the_trash(int version, int kept)
+    {
+        var engine = new TestEngine(version);
+        engine.Do(new DeclareQueue(Orders, new QueueDeclaration(QueueType.Classic, default, durable: false, autoDelete: false)));
+        engine.Publish("orders", "purged");
+        engine.Do(new PurgeQueue(Orders));
+        engine.Engine.TrashUse.Messages.ShouldBe(kept);
+
+        engine.Publish("orders", "deleted");
+        engine.Do(new DeleteQueue(Orders));
+
+        engine.Engine.TrashUse.Messages.ShouldBe(2 * kept);
+    }
+
+    [Fact]
+    public void An_empty_queue_that_is_not_durable_leaves_no_entry()
+    {
+        _engine.Do(new DeclareQueue(Orders, new QueueDeclaration(QueueType.Classic, default, durable: false, autoDelete: false)));
+
+        _engine.Do(new DeleteQueue(Orders));
+
+        Entries.ShouldBeEmpty();
+    }
+
     [Fact]
     public void A_publisher_fills_the_memory_as_far_with_a_full_trash_as_with_none()
     {

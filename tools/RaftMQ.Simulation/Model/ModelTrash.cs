@@ -76,6 +76,8 @@ internal sealed class ModelTrash(ModelEngine engine)
 
         bool goesWithHost = !engine.Exchanges.HasVirtualHost(queue.Name.VirtualHost);
         bool needsEntry = queue.Messages.Count > 0 || (isDeclared && (!goesWithHost || queue.Settings.IsStream));
+        needsEntry &= queue.Layers.Declaration.Durable || goesWithHost
+            || (queue.Messages.Count > 0 && cause != TrashCause.QueueExpired);
         ModelTrashEntry? entry =
             isPermanent || !needsEntry ? null : OpenIfTaken(queue, goesWithHost ? TrashCause.VirtualHostDeleted : cause);
         if (entry is { State: TrashState.Kept } && isDeclared)
@@ -264,7 +266,7 @@ internal sealed class ModelTrash(ModelEngine engine)
 
     private bool Takes(ModelQueue queue) => TakesHost(queue.Name.VirtualHost)
         && queue is { Role: QueueRole.Ordinary or QueueRole.Retained, Owner: 0, Settings.AutoDelete: false }
-        && queue.Layers.Declaration.Durable
+        && (queue.Layers.Declaration.Durable || engine.Features.TrashesTransientQueues)
         && !(queue.Name.IsOfExchange && new Utf8Text(queue.Name.Utf8) == MqttTopics.Exchange);
 
     private ModelTrashEntry? SharedEntry(ModelQueue queue, TrashCause cause)

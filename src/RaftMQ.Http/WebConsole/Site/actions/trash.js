@@ -14,7 +14,7 @@ export const PERMANENT = /** @type {const} */ ({
 });
 
 /** The last sentence of the warning before a removal. */
-export const TRASH_RULE = 'Only messages of durable queues go to the trash, and only while it has room.';
+export const TRASH_RULE = 'Messages go to the trash while it has room, unless their queue is exclusive or auto-delete.';
 
 const RENEW = /** @type {const} */ ({
     id: 'renew',
