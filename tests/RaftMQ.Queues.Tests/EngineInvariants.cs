@@ -7,6 +7,7 @@ using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
 using RaftMQ.Queues.Views;
+using RaftMQ.Simulation.Invariants;
 
 namespace RaftMQ.Queues.Tests;
 
@@ -16,6 +17,8 @@ namespace RaftMQ.Queues.Tests;
 /// </summary>
 internal sealed class EngineInvariants
 {
+    private readonly Promises _promises = new();
+
     /// <summary>The delivery count of each message after the previous entry.</summary>
     private Dictionary<(uint Queue, ulong Position), int> _deliveryCounts = [];
 
@@ -39,6 +42,7 @@ internal sealed class EngineInvariants
         _publishedBefore = Published(engine);
         _deletedBefore = DeletedOneByOne(engine);
         _memoryBefore = engine.MemoryBytes;
+        _promises.BeforeEntry(engine);
     }
 
     /// <returns>A restored copy of the engine.</returns>
@@ -48,7 +52,7 @@ internal sealed class EngineInvariants
         engine.StateHash.ShouldBe(hash, "Q4: the hash kept is the hash of the state");
         twin.StateHash.ShouldBe(hash, "Q4: the same entries lead to the same state");
         CheckTotals(engine);
-        CheckMemory(engine);
+        CheckPromises(engine, payload, results);
         foreach (Queue queue in engine.State.Queues.InOrder)
         {
             CheckQueue(queue, engine.State);
@@ -109,11 +113,19 @@ internal sealed class EngineInvariants
     }
 
     /// <summary>
-    /// Above the limit only a few consumers, keys and virtual hosts are added. An entry may raise the limit for a while. A queue
-    /// with blocks has paid for some unpacked messages in advance, and these count a second time.
+    /// Cluster version 4 has broken the promises (<c>TightHistoryTests</c>), so it gets a weaker check: a queue with blocks has
+    /// paid for some unpacked messages in advance, and these count a second time. Above the limit only a few consumers, keys and
+    /// virtual hosts are added. An entry may raise the limit for a while.
     /// </summary>
-    private void CheckMemory(QueueEngine engine)
+    private void CheckPromises(QueueEngine engine, ReadOnlyMemory<byte> payload, EngineResults results)
     {
+        BrokenPromise? broken = _promises.AfterEntry(engine, payload, results);
+        if (engine.Features.SparesRoom)
+        {
+            broken.ShouldBeNull("Q13: the promises hold");
+            return;
+        }
+
         long limit = Math.Max(engine.Limits.MaxMemoryBytes, _recordBefore!.Limits.MaxMemoryBytes);
         long prepaid = engine.State.Queues.InOrder.Count(queue => queue.Messages.Packed > 0)
             * (engine.Limits.BlockPositions + 1L) * Footprint.Unpacked;
@@ -158,7 +170,8 @@ internal sealed class EngineInvariants
         bool hasReady = queue.Messages.Ready > 0 && !queue.AwaitsMemory && (queue.Scans.First is null
             || messages.Any(message => message.Holder == 0 && Position.SequenceOf(message.Position) < firstOwed));
         (!queue.IsPaused && !queue.Settings.SingleActiveConsumer && hasReady && !queue.HasWork
-            && queue.Consumers.Ids().Any(id => state.Consumers.Find(id)!.IsFree))
+            && queue.Consumers.Ids().Select(state.Consumers.Find)
+                .Any(each => each!.IsFree && (each.Held == 0 || !queue.YieldsMemory)))
             .ShouldBeFalse("Q9: no ready message waits beside a free consumer");
         queue.Indexed.NeedsPacking.ShouldBe(queue.Messages.NeedsPacking, "Q9: a queue that needs packing is known");
         queue.Indexed.HasWork.ShouldBe(queue.HasWork, "Q9: a queue with work is known");

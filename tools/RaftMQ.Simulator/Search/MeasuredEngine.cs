@@ -3,14 +3,15 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Simulation.Invariants;
 
 namespace RaftMQ.Simulator.Search;
 
-/// <summary>An engine that gets its entries as from a leader, and the processor time that they take.</summary>
+/// <summary>An engine that gets its entries as from a leader, with their processor time and the promises they break.</summary>
 internal sealed class MeasuredEngine
 {
     /// <summary>Large enough to show a wrong estimate, and small enough for many sequences in a second.</summary>
-    private const long MaxMemoryBytes = 24 * 1024 * 1024;
+    public const long MaxMemoryBytes = 24 * 1024 * 1024;
 
     /// <summary>The rest of a sequence is left out after these steps of <see cref="Work"/>.</summary>
     private const long MaxWork = 2_000_000;
@@ -20,14 +21,16 @@ internal sealed class MeasuredEngine
     private const uint Run = 1;
 
     private readonly EngineResults _results = new();
+    private readonly Promises _promises = new();
     private readonly BatchWriter _writer = new() { MaxBytes = int.MaxValue };
 
     /// <summary>The entries of the tenant by their index. The leader reads headers from them.</summary>
     private readonly Dictionary<ulong, byte[]> _log = [];
     private long _nowMs = 1_700_000_000_000;
 
-    public MeasuredEngine()
+    public MeasuredEngine(ClusterFeatures features)
     {
+        Engine.Features = features;
         Apply(BatchWriter.Alone(new OpenRun(Node: 1, Former: 0, Nonce: 1)));
         Apply(BatchWriter.Alone(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMemoryBytes, MaxMemoryBytes))));
     }
@@ -36,6 +39,9 @@ internal sealed class MeasuredEngine
 
     /// <summary>The deliveries that the caller has not taken out of this list.</summary>
     public List<Delivery> Deliveries { get; } = [];
+
+    /// <summary>The first breach of each promise.</summary>
+    public SortedDictionary<PromiseKind, string> Broken { get; } = [];
 
     public long CountedSteps { get; private set; }
 
@@ -83,6 +89,16 @@ internal sealed class MeasuredEngine
         }
     }
 
+    public void Capture() => Record(Marks.CheckSnapshot(Engine));
+
+    private void Record(BrokenPromise? broken)
+    {
+        if (broken is not null)
+        {
+            Broken.TryAdd(broken.Kind, $"entry {Engine.LastIndex}: {broken.Text}");
+        }
+    }
+
     private byte[]? NextEntryOfLeader()
     {
         if (Engine.NextHostWithoutHeaders(0) is not { } host)
@@ -103,9 +119,11 @@ internal sealed class MeasuredEngine
     {
         // A node checks an entry on another thread, so the check is not measured.
         var entry = new CommittedEntry(Engine.LastIndex + 1, ++_nowMs, payload) { IsChecked = Batch.TryRead(payload, out _) };
+        _promises.BeforeEntry(Engine);
         TimeSpan before = Environment.CpuUsage.TotalTime;
         Engine.Apply(entry, _results);
         ProcessorTime += Environment.CpuUsage.TotalTime - before;
+        Record(_promises.AfterEntry(Engine, payload, _results));
         CountedSteps += _results.Work;
         Deliveries.AddRange(_results.Deliveries);
 

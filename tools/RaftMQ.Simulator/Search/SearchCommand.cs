@@ -1,13 +1,17 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Text.Json;
+using RaftMQ.Queues;
+using RaftMQ.Simulation;
+using RaftMQ.Simulation.Invariants;
 using RaftMQ.Simulator.Commands;
 using static System.FormattableString;
 
 namespace RaftMQ.Simulator.Search;
 
 /// <summary>
-/// <c>search</c>: looks for requests that cost much more than the engine counts (tools/RaftMQ.Simulator/README.md#search).
+/// <c>search</c>: looks for requests that cost much more than the engine counts, or that break a promise
+/// (tools/RaftMQ.Simulator/README.md#search).
 /// </summary>
 /// <param name="errors">The output for progress.</param>
 internal sealed class SearchCommand(TextWriter output, TextWriter errors, CancellationToken stop)
@@ -40,7 +44,8 @@ internal sealed class SearchCommand(TextWriter output, TextWriter errors, Cancel
         var command = new Command(
             "search",
             "Mutates sequences of requests, and prints those that cost the most heap, disk and time for what the queues count. "
-            + "The exit code is 1 if a ratio of bytes is above 2.")
+            + "Between them, it runs random histories near the memory limit. The exit code is 1 if a ratio of bytes is above 2, "
+            + "or if a sequence breaks a promise.")
         {
             _seed, _minutes, _sequences, _ratios, _replay,
         };
@@ -55,6 +60,7 @@ internal sealed class SearchCommand(TextWriter output, TextWriter errors, Cancel
         int minutes = parsed.GetValue(_minutes) ?? (sequences is null ? 1 : int.MaxValue);
         Ratio[] ratios = parsed.GetValue(_ratios) is { Length: > 0 } chosen ? [.. chosen.Distinct()] : Enum.GetValues<Ratio>();
         var evolution = new Evolution((ulong)seed, ratios);
+        RandomSource histories = new RandomSource((ulong)seed).Fork(1);
         output.WriteLine(Invariant($"seed {seed}"));
         var clock = Stopwatch.StartNew();
         TimeSpan nextProgress = ProgressInterval;
@@ -63,6 +69,12 @@ internal sealed class SearchCommand(TextWriter output, TextWriter errors, Cancel
         {
             // Compiling, a collection or another program may have taken the time. So a new record must repeat itself.
             Trial trial = Measure(evolution.NextSequence());
+            IReadOnlyList<Step> history = TightHistory.Draw(histories);
+            if (!KeepsPromises(trial.Steps, trial.Broken) || !KeepsPromises(history, Run(history, BrokenBy)))
+            {
+                return ExitCode.Failed;
+            }
+
             bool mustRepeat = ratios.Contains(Ratio.Time) && evolution.IsRecord(trial, Ratio.Time);
             evolution.Add(mustRepeat ? new[] { trial, Measure(trial.Steps) }.MinBy(each => each.Ratios[Ratio.Time])! : trial);
             if (clock.Elapsed >= nextProgress)
@@ -115,14 +127,41 @@ internal sealed class SearchCommand(TextWriter output, TextWriter errors, Cancel
         }
 
         Array.ForEach(trials, trial => Write(RatiosOf(trial), trial.Steps));
-        return trials.Any(trial => trial.Ratios.Keys.Any(trial.Exceeds)) ? ExitCode.Failed : ExitCode.Success;
+        bool keepsPromises = trials.All(trial => KeepsPromises(trial.Steps, trial.Broken));
+        return keepsPromises && !trials.Any(trial => trial.Ratios.Keys.Any(trial.Exceeds)) ? ExitCode.Success : ExitCode.Failed;
     }
 
-    private Trial Measure(IReadOnlyList<Step> steps)
+    private static IReadOnlyDictionary<PromiseKind, string> BrokenBy(IReadOnlyList<Step> steps) =>
+        Trial.BrokenBy(steps, ClusterFeatures.Newest);
+
+    /// <summary>Prints a sequence that breaks a promise, without the steps that are not needed for that.</summary>
+    private bool KeepsPromises(IReadOnlyList<Step> steps, IReadOnlyDictionary<PromiseKind, string> broken)
+    {
+        if (broken.Count == 0)
+        {
+            return true;
+        }
+
+        for (int place = steps.Count - 1; place >= 0 && steps.Count > 1; place--)
+        {
+            Step[] shorter = [.. steps.Take(place), .. steps.Skip(place + 1)];
+            if (Run(shorter, BrokenBy) is { Count: > 0 } stillBroken)
+            {
+                (steps, broken) = (shorter, stillBroken);
+            }
+        }
+
+        Write($"this sequence BREAKS A PROMISE: {string.Join("; ", broken.Select(each => $"{each.Key}, {each.Value}"))}", steps);
+        return false;
+    }
+
+    private Trial Measure(IReadOnlyList<Step> steps) => Run(steps, Trial.Of);
+
+    private T Run<T>(IReadOnlyList<Step> steps, Func<IReadOnlyList<Step>, T> execute)
     {
         try
         {
-            return Trial.Of(steps);
+            return execute(steps);
         }
         catch
         {
@@ -135,7 +174,7 @@ internal sealed class SearchCommand(TextWriter output, TextWriter errors, Cancel
         output.WriteLine(string.Join(output.NewLine, ["", title, .. steps.Select(step => $"{step}")]));
 
     private static string Summary(Evolution evolution, TimeSpan elapsed) =>
-        Invariant($"{evolution.Trials} sequences in {elapsed.TotalSeconds:0} s ")
+        Invariant($"{evolution.Trials} sequences and as many histories in {elapsed.TotalSeconds:0} s ")
         + Invariant($"({Environment.CpuUsage.TotalTime.TotalSeconds:0} s of processor time): ")
         + string.Join(", ", evolution.Worst.Select(worst => Invariant($"{worst.Key} {worst.Value.Ratios[worst.Key]:0.00}")));
 

@@ -33,7 +33,10 @@ internal sealed record Step(
         Width: random.OneOf([1, 2, 8, 64, 256, 512, 2_048]),
         NameBytes: random.OneOf([0, 16, 64, byte.MaxValue]),
         Variant: random.Below(1_000),
-        Enum.GetValues<Features>().Where(_ => random.Percent(30)).Aggregate(Features.None, (all, each) => all | each));
+        DrawFeatures(random, percent: 30));
+
+    public static Features DrawFeatures(RandomSource random, int percent) =>
+        Enum.GetValues<Features>().Where(_ => random.Percent(percent)).Aggregate(Features.None, (all, each) => all | each);
 
     /// <summary>Reads the result of <see cref="ToString"/>.</summary>
     /// <exception cref="JsonException">The text is no step.</exception>
@@ -114,6 +117,15 @@ internal enum StepKind
 
     /// <summary>Captures the state, as a snapshot does.</summary>
     Capture,
+
+    /// <summary>Restores an entry of the trash, and is interrupted after <see cref="Step.Count"/> requests.</summary>
+    Restore,
+
+    /// <summary>Sets the limit of the memory, so that <see cref="Step.Percent"/> of it are in use.</summary>
+    Limit,
+
+    /// <summary>Gives new blocks <see cref="Step.Width"/> positions, and lets purges and restores take as small steps.</summary>
+    ShrinkBlocks,
 }
 
 /// <summary>The order of the delays, leases, priorities, groups and names of a step, and of its removals.</summary>
@@ -162,4 +174,8 @@ internal enum Features
 
     /// <summary>Messages have a large header, and a headers exchange in front of a family asks for this header.</summary>
     LargeHeaders = 1 << 13,
+    ReplaceKeys = 1 << 14,
+
+    /// <summary>Routing keys and the notes of settlements are <see cref="Simulation.Invariants.Marks"/>.</summary>
+    Marks = 1 << 15,
 }

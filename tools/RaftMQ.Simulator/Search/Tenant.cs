@@ -1,11 +1,14 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Views;
+using RaftMQ.Simulation.Invariants;
 
 namespace RaftMQ.Simulator.Search;
 
@@ -47,13 +50,41 @@ internal sealed class Tenant
         }
         else if (step.Kind == StepKind.Capture)
         {
-            _engine.Engine.Capture().Dispose();
+            _engine.Capture();
+        }
+        else if (step.Kind == StepKind.Restore)
+        {
+            Restore(step, family);
         }
         else
         {
             bool hasKeys = step is { Kind: StepKind.Publish or StepKind.Receive } && step.Has(Features.RequestKeys);
             _engine.Send(OperationsOf(step, family).Select(operation =>
                 Request.Encode(operation, hasKeys ? BitConverter.GetBytes(_nextId++) : default)));
+        }
+    }
+
+    /// <summary>Sends the requests one by one, as a node does. A deleted queue is declared first, and bound last.</summary>
+    private void Restore(Step step, Family family)
+    {
+        TrashInfo[] entries = [.. _engine.Engine.TrashOf(VirtualHost).Where(entry => entry.State == TrashState.Kept)];
+        if (entries.Length == 0)
+        {
+            return;
+        }
+
+        TrashInfo entry = entries[step.Variant % entries.Length];
+        QueueName source = entry.Removal.Queue;
+        Utf8Text target = step.Variant % 5 == 0 ? new Utf8Text(family.QueueOf(step.Variant).Utf8) : default;
+        var restore = new RestoreTrash(entry.Id, source, target) { RenewsExpired = step.Has(Features.TimeToLive) };
+        IEnumerable<IOperation> declaration = source.IsOfExchange ? []
+            : [new DeclareQueue(source, entry.Layers!.Declaration) { Overrides = entry.Layers.Overrides }];
+        IEnumerable<IOperation> bindings =
+            entry.Bindings.Select(IOperation (each) => new Bind(VirtualHost, each.Exchange, each.Target, each.RoutingKey));
+        foreach (IOperation operation in declaration.Concat(Enumerable.Repeat<IOperation>(restore, step.Count)).Concat(bindings))
+        {
+            byte[] request = Request.Encode(operation);
+            _engine.Send([_engine.Engine.Features.SparesRoom ? Request.AsPartOfRestore(request) : request]);
         }
     }
 
@@ -77,12 +108,31 @@ internal sealed class Tenant
             StepKind.Publish => Publish(step, family, first),
             StepKind.Receive => keys.Select(IOperation (key) =>
                 new Receive(family.QueueOf(key), Math.Min(step.Width, Receive.HighestMaxMessages), HourMs + (key * 1_000L))),
-            StepKind.Settle => TakeSome(step, _engine.Deliveries).Select((delivery, place) => Settle(step, delivery, place)),
+            StepKind.Settle =>
+                TakeSome(step, _engine.Deliveries).Select((delivery, place) => Settle(step, family, delivery, place)),
             StepKind.Remove => TakeSome(step, _removals.Values.ElementAt(step.Variant % _removals.Count)),
             StepKind.Purge => keys.Select(IOperation (key) =>
                 step.Variant % 2 == 0 ? new PurgeQueue(family.QueueOf(key)) : new RedriveQueue(family.QueueOf(key))),
+            StepKind.Limit => [Limit(step)],
+            StepKind.ShrinkBlocks => [ShrinkBlocks(step)],
             _ => throw new InvalidOperationException($"{step.Kind} has no operations"),
         };
+    }
+
+    /// <summary>With 75 %, the trash is at the end of its room, except for a few bytes.</summary>
+    private ChangeLimits Limit(Step step)
+    {
+        long bytes = (_engine.Engine.MemoryBytesWithTrash + 16 + (step.Variant % 4 * step.Variant * 8)) * 100;
+        long limit = Math.Min(bytes / Math.Max(1, step.Percent), MeasuredEngine.MaxMemoryBytes);
+        return new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMemoryBytes, limit));
+    }
+
+    /// <summary>With fewer than 8 positions, one message with its history could exceed the prepayment of its queue.</summary>
+    private static ChangeLimits ShrinkBlocks(Step step)
+    {
+        int positions = Math.Clamp(step.Width, 8, EngineLimits.Default.BlockPositions);
+        return new ChangeLimits(
+            new LimitChanges().Set(EngineLimit.BlockPositions, positions).Set(EngineLimit.MaxMessagesPerPurge, 15 * positions));
     }
 
     private IOperation[] DeclareQueue(Step step, Family family, Utf8Text name)
@@ -184,9 +234,8 @@ internal sealed class Tenant
             ? FieldTable.Join([.. FieldsOf(step), .. FieldTable.Of([new("large", new string('x', 16 * step.Width))])])
             : FieldsOf(step);
         byte[] properties = fields.IsEmpty ? [] : new MessageProperties { Headers = fields }.Encode();
-        bool hasDistinctKeys = step.Has(Features.DistinctRoutingKeys);
         IEnumerable<Publish> publishes = step.Keys(step.Count).Select(key => new Publish(
-            new MessageContent(family.Entry.Bytes, RoutingKey(step, hasDistinctKeys ? key : 1).Bytes, default)
+            new MessageContent(family.Entry.Bytes, KeyOfMessage(key).Bytes, default)
             {
                 Properties = step.Has(Features.Groups) ? GroupOf(key / step.Width) : properties,
             })
@@ -197,24 +246,39 @@ internal sealed class Tenant
             Priority = step.Has(Features.Priority) ? (byte)key : null,
             TimeToLiveMs = step.Has(Features.TimeToLive) ? HourMs + (key * 1_000L) : null,
             Id = step.Has(Features.Deduplication) ? Name(step, first + key).Bytes : default,
+            Key = step.Has(Features.ReplaceKeys) ? new MessageKey(Name(step, first + key), User: 1) : default,
         });
         return step.Has(Features.Transactions)
             ? publishes.Chunk(step.Width).Select(IOperation (all) => new Transaction([], all))
             : publishes.Cast<IOperation>();
 
+        Utf8Text KeyOfMessage(int key) => step.Has(Features.Marks) ? Utf8Text.Of(Marks.Of(first + key))
+            : RoutingKey(step, step.Has(Features.DistinctRoutingKeys) ? key : 1);
+
         static byte[] GroupOf(int id) =>
             new MessageProperties { Headers = FieldTable.Of([new(MessageGroup.Header, $"{id}")]) }.Encode();
     }
 
-    private static IOperation Settle(Step step, Delivery delivery, int place)
+    private IOperation Settle(Step step, Family family, Delivery delivery, int place)
     {
         SettleOutcome outcome = step.Variant % 2 == 0 ? SettleOutcome.Accept : Pick<SettleOutcome>(step.Variant / 2);
         bool hasDelay = outcome == SettleOutcome.Extend
             || (step.Has(Features.Delay) && outcome is SettleOutcome.Release or SettleOutcome.Fail);
-        return new Settle(delivery.Queue, outcome, ReceiptList.Of(new Receipt(delivery.Position, delivery.Message.DeliveryCount)))
+        bool hasNotes = step.Has(Features.Marks) && outcome is SettleOutcome.Fail or SettleOutcome.Reject;
+        var receipt = new Receipt(delivery.Position, delivery.Message.DeliveryCount);
+        var settle = new Settle(delivery.Queue, outcome, ReceiptList.Of(receipt))
         {
             DelayMs = hasDelay ? HourMs + (place * 1_000L) : null,
+            Notes = hasNotes ? FieldTable.Of([new("x-why", Marks.Of(_nextId++))]) : default,
         };
+        if (!step.Has(Features.Transactions) || outcome != SettleOutcome.Accept)
+        {
+            return settle;
+        }
+
+        // A worker stores its result together with the acknowledgement.
+        var result = new Publish(MessageContent.For(family.QueueOf(step.Variant), default)) { VirtualHost = VirtualHost };
+        return new Transaction([settle], [result]);
     }
 
     private IOperation Removable(Step step, IOperation operation, IOperation removal)

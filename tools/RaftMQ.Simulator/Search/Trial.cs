@@ -3,6 +3,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Replica.Capacity;
+using RaftMQ.Simulation.Invariants;
 
 namespace RaftMQ.Simulator.Search;
 
@@ -42,11 +43,19 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
     private const double FreeSteps = 200_000;
     private const double StepNs = 50;
 
+    /// <inheritdoc cref="MeasuredEngine.Broken"/>
+    public required IReadOnlyDictionary<PromiseKind, string> Broken { get; init; }
+
+    /// <summary>Executes a sequence only to check the promises.</summary>
+    public static IReadOnlyDictionary<PromiseKind, string> BrokenBy(IReadOnlyList<Step> steps, ClusterFeatures features) =>
+        Execute(steps, features).Broken;
+
     /// <summary>Measures the heap of the whole process, so no other thread may allocate meanwhile.</summary>
     public static Trial Of(IReadOnlyList<Step> steps)
     {
         long before = LiveBytes();
-        QueueEngine engine = Execute(steps, out double time, out double log, out Step mainStep);
+        (QueueEngine engine, double time, double log, Step mainStep, IReadOnlyDictionary<PromiseKind, string> broken) =
+            Execute(steps, ClusterFeatures.Newest);
         long snapshotBytes = SnapshotBytesOf(engine);
         long heapBytes = LiveBytes() - before;
 
@@ -66,7 +75,10 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
             [Ratio.Reserve] = Math.Round(reserveBytes / (memoryBytes + FreeDiskBytes), 2),
             [Ratio.Log] = Math.Round(log, 2),
             [Ratio.Time] = Math.Round(time, 2),
-        });
+        })
+        {
+            Broken = broken,
+        };
     }
 
     /// <summary>The time depends on the machine and its load, so it is never a failure.</summary>
@@ -74,11 +86,11 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
 
     /// <summary>Not inlined, so that only the engine is alive afterwards.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static QueueEngine Execute(IReadOnlyList<Step> steps, out double timeRatio, out double logRatio, out Step mainStep)
+    private static Execution Execute(IReadOnlyList<Step> steps, ClusterFeatures features)
     {
-        var engine = new MeasuredEngine();
+        var engine = new MeasuredEngine(features);
         var tenant = new Tenant(engine);
-        (timeRatio, mainStep, long mostAdded) = (0, steps[0], 0);
+        (double timeRatio, Step mainStep, long mostAdded) = (0, steps[0], 0);
         foreach (Step step in steps.TakeWhile(_ => !engine.IsSpent))
         {
             (TimeSpan time, long counted, long bytes) = (engine.ProcessorTime, engine.CountedSteps, engine.Engine.MemoryBytes);
@@ -89,8 +101,9 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
             timeRatio = Math.Max(timeRatio, (engine.ProcessorTime - time).TotalNanoseconds / countedNs);
         }
 
-        logRatio = engine.LeaderBytes / (engine.SentBytes + engine.CountedSteps + FreeDiskBytes);
-        return engine.Engine;
+        engine.Capture();
+        double logRatio = engine.LeaderBytes / (engine.SentBytes + engine.CountedSteps + FreeDiskBytes);
+        return new Execution(engine.Engine, timeRatio, logRatio, mainStep, engine.Broken);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -105,4 +118,7 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
         GC.Collect();
         return GC.GetGCMemoryInfo(GCKind.FullBlocking).PromotedBytes;
     }
+
+    private sealed record Execution(
+        QueueEngine Engine, double TimeRatio, double LogRatio, Step MainStep, IReadOnlyDictionary<PromiseKind, string> Broken);
 }

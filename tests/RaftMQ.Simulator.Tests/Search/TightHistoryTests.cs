@@ -1,0 +1,32 @@
+using RaftMQ.Queues;
+using RaftMQ.Simulation;
+using RaftMQ.Simulation.Invariants;
+using RaftMQ.Simulator.Search;
+
+namespace RaftMQ.Simulator.Tests.Search;
+
+public sealed class TightHistoryTests
+{
+    [Fact]
+    [Sampled]
+    public void Random_histories_near_the_limit_break_no_promise()
+    {
+        IEnumerable<int> seeds = Enumerable.Range(1, Effort.Of(quick: 20, gate: 300, full: 3_000));
+
+        string[] broken = [.. seeds.SelectMany(seed => BrokenBy(seed, ClusterFeatures.Newest).Select(each => $"{seed}: {each}"))];
+
+        broken.ShouldBeEmpty();
+    }
+
+    /// <summary>Version 4 has no rule for these promises. So this shows that each oracle can find a fault.</summary>
+    [SlowTheory]
+    [InlineData(PromiseKind.Memory)]
+    [InlineData(PromiseKind.Trash)]
+    [InlineData(PromiseKind.Rest)]
+    [InlineData(PromiseKind.Erasure)]
+    public void The_rules_of_cluster_version_4_break_each_promise(PromiseKind promise) =>
+        Enumerable.Range(1, 300).Any(seed => BrokenBy(seed, new ClusterFeatures(4)).ContainsKey(promise)).ShouldBeTrue();
+
+    private static IReadOnlyDictionary<PromiseKind, string> BrokenBy(int seed, ClusterFeatures features) =>
+        Trial.BrokenBy(TightHistory.Draw(new RandomSource((ulong)seed)), features);
+}
