@@ -3,7 +3,6 @@ using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
