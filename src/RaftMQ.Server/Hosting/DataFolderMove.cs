@@ -6,7 +6,10 @@ internal static class DataFolderMove
     /// <summary>Marks an incomplete copy, or an original that is being deleted. No start takes it for a data folder.</summary>
     public const string Suffix = ".moving";
 
-    /// <summary>The original stays until the copy is complete and synced. So a move that was interrupted begins again.</summary>
+    /// <summary>
+    /// The original stays until the copy is complete and synced. So an interrupted move begins again, or leaves two whole
+    /// folders, of which the next start asks the user to choose one.
+    /// </summary>
     /// <exception cref="CommandFailedException">The folder is in use, or cannot be moved.</exception>
     public static void Run(string from, string to)
     {

@@ -65,7 +65,7 @@ internal sealed class RabbitMqData
         string best = candidates.MaxBy(SafetyOf)!;
         if (chosenFolder.Length > 0)
         {
-            return HasData(chosenFolder) || SafetyOf(Full(chosenFolder)) >= SafetyOf(best) ? (chosenFolder, null) : throw Refused(
+            return HasData(chosenFolder) || !MissesVolume(Full(chosenFolder), best) ? (chosenFolder, null) : throw Refused(
                 $"the data folder {chosenFolder} is not on the volume at {_mounts.Holding(best)}, so a new container would lose "
                 + "the messages; remove the setting dataFolder (RAFTMQ_DATA_FOLDER), or mount the volume at that folder");
         }
@@ -73,7 +73,7 @@ internal sealed class RabbitMqData
         return Array.FindAll(candidates, folder => HasData(folder) && new DirectoryInfo(folder).LinkTarget is null) switch
         {
             [] => (best, null),
-            [var used] => (used, SafetyOf(used) < SafetyOf(best) ? best : null),
+            [var used] => (used, MissesVolume(used, best) ? best : null),
             [var one, var other, ..] => throw Refused(
                 $"both {one} and {other} have data of RaftMQ; name the right folder in RAFTMQ_DATA_FOLDER, or delete the other"),
         };
@@ -88,9 +88,13 @@ internal sealed class RabbitMqData
     private Safety SafetyOf(string folder) => _mounts.Holding(folder) switch
     {
         null => Safety.EndsWithContainer,
-        var volume when volume != _home => Safety.OnUsersVolume,
-        var volume => _mounts.IsAnonymous(volume) ? Safety.EndsWithContainer : Safety.OnHomeVolume,
+        var volume when volume == _home => _mounts.IsTemporary(volume) ? Safety.EndsWithContainer : Safety.OnHomeVolume,
+        var volume => _mounts.IsTemporary(volume) ? Safety.OnTemporaryMount : Safety.OnUsersVolume,
     };
+
+    /// <summary>Data that a new container finds again stays where it is, and no data moves to a temporary mount.</summary>
+    private bool MissesVolume(string folder, string best) =>
+        SafetyOf(folder) < Safety.OnHomeVolume && SafetyOf(best) >= Safety.OnHomeVolume;
 
     private bool IsInNodeFolder(string path) => _bases.Any(parent => path != parent && Mounts.IsIn(path, parent)
         && IsNodeFolder(Path.GetRelativePath(parent, path).Split(Path.DirectorySeparatorChar)[0]));
@@ -136,6 +140,7 @@ internal sealed class RabbitMqData
     private enum Safety
     {
         EndsWithContainer,
+        OnTemporaryMount,
         OnHomeVolume,
         OnUsersVolume,
     }

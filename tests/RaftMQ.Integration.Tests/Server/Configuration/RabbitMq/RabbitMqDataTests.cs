@@ -49,6 +49,19 @@ public sealed class RabbitMqDataTests : IDisposable
         FolderOf().ShouldBe((_root.PathOf(Usual), null));
     }
 
+    [Theory]
+    [InlineData(false, "/var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/empty-dir/app-erlang-cookie", "ext4")]
+    [InlineData(true, "/var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/empty-dir/app-erlang-cookie", "ext4")]
+    [InlineData(true, "/", "tmpfs")]
+    public void A_temporary_mount_takes_no_data_from_a_volume(bool hasData, string source, string fileSystem)
+    {
+        Mount("var/lib/rabbitmq");
+        Mount("opt/bitnami/rabbitmq/.rabbitmq", source, fileSystem: fileSystem);
+        _root.Write(hasData ? $"{Usual}/identity" : "unrelated", "node");
+
+        FolderOf().ShouldBe((_root.PathOf(Usual), null));
+    }
+
     [Fact]
     public void Data_outside_the_volume_moves_there_once_also_after_an_interrupted_move()
     {
@@ -123,10 +136,12 @@ public sealed class RabbitMqDataTests : IDisposable
         configuration.ServesDevices.ShouldBeTrue();
     }
 
-    private void Mount(string folder, string source = "/docker/volumes/shop/_data", string options = "rw,relatime")
+    private void Mount(
+        string folder, string source = "/docker/volumes/shop/_data", string options = "rw,relatime", string fileSystem = "ext4")
     {
         Directory.CreateDirectory(_root.PathOf(folder));
-        _mounts += $"2 1 8:1 {source} /{folder.Replace(" ", @"\040", StringComparison.Ordinal)} {options} - ext4 /dev/sda1 rw\n";
+        string point = folder.Replace(" ", @"\040", StringComparison.Ordinal);
+        _mounts += $"2 1 8:1 {source} /{point} {options} - {fileSystem} /dev/sda1 rw\n";
         _root.Write("proc/self/mountinfo", _mounts);
     }
 
