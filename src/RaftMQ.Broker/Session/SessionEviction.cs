@@ -23,7 +23,7 @@ internal sealed class SessionEviction(MessageBroker broker)
         bool isForDevice = request.Kind is OperationKind.ClaimQueue or OperationKind.ChangeFilter;
         bool mayEvict = isForDevice || request.Kind is OperationKind.Publish or OperationKind.Transaction
             or OperationKind.DeclareQueue or OperationKind.DeclareExchange or OperationKind.Bind;
-        return mayEvict && result.Reply.Refusal == Refusal.LimitReached
+        return mayEvict && result.Reply.Refusal == Refusal.LimitReached && !IsBeyondLimit(request, result.Reply)
             ? TryMakeRoomAsync(request.Client.VirtualHost, result.Reply.Resource, result.Index, isForDevice)
             : ValueTask.FromResult(false);
     }
@@ -52,6 +52,10 @@ internal sealed class SessionEviction(MessageBroker broker)
         _evictedAt = isGone ? result.Index : _evictedAt;
         return isGone;
     }
+
+    /// <summary>Whether the request would not fit even into an empty virtual host. A list may be stored in part.</summary>
+    private static bool IsBeyondLimit(in QueueRequest request, in RequestResult refusal) =>
+        refusal.Resource == Resource.Bytes && request.Encoded.Length / Math.Max(1, request.ListCount) > refusal.Limit;
 
     private async ValueTask<QueueName?> FindVictimAsync(uint virtualHost, Resource resource, bool isForDevice)
     {

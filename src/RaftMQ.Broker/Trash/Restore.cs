@@ -82,7 +82,7 @@ internal sealed class Restore(BrokerSession session, TrashInfo entry, RestoreTra
         catch (ProblemException refused) when (_isCreated && refused.Problem.Cause?.Reason == Reason.RestoreBlocked)
         {
             // The queue is back, so its publishers should reach it while a person looks into the refusal.
-            await BindAsync(bindings);
+            await BindIfPossibleAsync(bindings, refused.Problem);
             throw;
         }
 
@@ -131,6 +131,19 @@ internal sealed class Restore(BrokerSession session, TrashInfo entry, RestoreTra
             {
                 await Task.Delay(BrokerSession.RetryInterval, Scheduler.Current.Stopwatch, session.Aborted);
             }
+        }
+    }
+
+    /// <param name="stopped">Why the messages are not back. The user must learn that, too.</param>
+    private async Task BindIfPossibleAsync(Binding[] bindings, Problem stopped)
+    {
+        try
+        {
+            await BindAsync(bindings);
+        }
+        catch (ProblemException refused) when (refused.Problem.Reason == Reason.MemoryFull)
+        {
+            throw new ProblemException(stopped with { Advice = "until then, the queue also lacks bindings" });
         }
     }
 

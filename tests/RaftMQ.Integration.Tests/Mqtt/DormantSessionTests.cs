@@ -57,6 +57,21 @@ public sealed class DormantSessionTests : MqttTest
     }
 
     [Fact]
+    public async Task A_message_that_can_never_fit_ends_no_session()
+    {
+        await GoOfflineAsync("pump", commands: 1);
+        await BindJobsAsync();
+        await LimitAsync(Resource.Bytes, 50);
+        await WaitAsync(days: 3);
+        using var http = new HttpClient { BaseAddress = Cluster.Urls[0] };
+
+        HttpResponseMessage response = await http.PostAsJsonAsync("v1/queues/jobs/messages", new { body = new string('x', 99) });
+
+        ((int)response.StatusCode).ShouldBe(507);
+        await ExpectCommandAsync("pump");
+    }
+
+    [Fact]
     public async Task A_paused_publisher_goes_on_when_the_session_that_fills_the_broker_becomes_dormant()
     {
         await GoOfflineAsync("retired", commands: 3);
