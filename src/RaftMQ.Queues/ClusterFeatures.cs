@@ -61,9 +61,6 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether <see cref="Transaction.UsesHeadroom"/> and <see cref="Transaction.IsPipelined"/> exist.</summary>
     public bool HasHeadroom => Version >= 4;
 
-    /// <summary>Whether a follower can tell its leader which process of another node it has seen end.</summary>
-    public bool NamesEndedProcess => Version >= 4;
-
     /// <summary>Whether <see cref="AdminGuard"/> and <see cref="Accounts.HasLostAdminPassword"/> exist.</summary>
     public bool GuardsAdmins => Version >= 4;
 

@@ -7,8 +7,11 @@ internal static class Sentences
 {
     public static string Paused(Facts q) => $"deliveries are paused, with {Messages(q.Waiting)} waiting{WhenFull(q)}";
 
-    public static string AwaitsMemory(Facts q) => $"the memory is full, so the next of {Messages(q.Counts.Ready)} cannot be "
-        + $"unpacked; deliveries go on when some of the {q.Counts.Total - q.Counts.Ready:N0} other messages have left";
+    public static string AwaitsMemory(Facts q) => q.Queue.AwaitsMemory
+        ? $"the memory is full, so the next of {Messages(q.Counts.Ready)} cannot be unpacked; deliveries go on when some of the "
+            + $"{q.Counts.Total - q.Counts.Ready:N0} other messages have left"
+        : $"consumers have {Messages(q.Counts.Held)} unacked, and more would take the memory that publishers need; they get the "
+            + $"next of {q.Counts.Ready:N0} as they ack";
 
     public static string FillsMemory(Facts q) => $"the queue has {Messages(q.Counts.Total)}, and only grows; at this rate the "
         + $"memory is full in about {Duration(WaitRules.MsUntilFull(q) ?? 0)}, and then all publishers of the virtual host pause";

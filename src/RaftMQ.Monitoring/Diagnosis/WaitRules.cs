@@ -99,12 +99,14 @@ internal static class WaitRules
             Message = q => NamedMessage.Of(q, MessageState.Blocking),
             Advice = q => [new("to see what blocks the groups", $"peek {q.Argument} --state blocking")],
         },
-        new("blocked", Targets.Queues, (in q) => If(q.Queue.AwaitsMemory, Warning), Sentences.AwaitsMemory)
+        new("blocked", Targets.Queues, LacksMemory, Sentences.AwaitsMemory)
         {
             Bit = 29,
             Title = "Deliveries wait for memory",
             Scope = RuleScope.All,
-            Advice = _ => [new("let the consumers ack, delete parked messages, or give the smallest node more memory")],
+            Advice = q => q.Queue.AwaitsMemory
+                ? [new("let the consumers ack, delete parked messages, or give the smallest node more memory")]
+                : [new("let the consumers ack sooner, or give them a prefetch; erasing the trash also makes room")],
         },
     ];
 
@@ -247,6 +249,13 @@ internal static class WaitRules
     /// </summary>
     private static Severity? IsPaused(in Facts q) =>
         If(q.Queue.IsPaused, q.AgeOfFirstMs(MessageState.Ready) >= LongMs ? Warning : Notice);
+
+    /// <summary>A queue that yields is healthy while its consumers ack.</summary>
+    private static Severity? LacksMemory(in Facts q)
+    {
+        bool isStuck = q.Queue.AwaitsMemory || q.NowMs - q.Activity.SettledAtMs >= MinuteMs;
+        return If(q.Queue.AwaitsMemory || q.Queue.YieldsMemory, isStuck ? Warning : Notice);
+    }
 
     /// <summary>An override cannot exceed the limit of an operator policy.</summary>
     private static AdviceStep RaiseLimit(in Facts q)

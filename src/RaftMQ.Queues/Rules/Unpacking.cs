@@ -10,8 +10,8 @@ namespace RaftMQ.Queues.Rules;
 /// <list type="number">
 /// <item>spare memory, if much more stays free for the publishers and the trash;</item>
 /// <item>the queue's prepayment;</item>
-/// <item>the reserve behind the publishers, but only if the work is <em>necessary</em>, because memory might otherwise never be
-/// freed.</item>
+/// <item>the reserve behind the publishers, but only if the work is <em>necessary</em> or the broker is full, because memory
+/// might otherwise never be freed.</item>
 /// </list>
 /// None of them makes the trash evict.
 /// </remarks>
@@ -25,6 +25,9 @@ internal sealed class Unpacking(EngineState state, RequestScope scope)
 
     /// <summary>This part of the prepayment is only for necessary work, so a stuck consumer cannot stop the others.</summary>
     private const int NecessaryDivisor = 4;
+
+    /// <summary>A broker counts as full when less than this part of its limit is left.</summary>
+    private const int LastPartDivisor = 64;
 
     private const int RetryMs = 1_000;
 
@@ -55,31 +58,38 @@ internal sealed class Unpacking(EngineState state, RequestScope scope)
     {
         if (queue.Messages.IsPacked(head))
         {
-            return TryForClient(queue, head, isNecessary: consumer.Held == 0);
+            bool hasPrefetch = !consumer.IsMetered && consumer.Prefetch <= state.Memory.ManyMessages;
+            return TryForClient(queue, head, isNecessary: consumer.Held == 0, hasPrefetch);
         }
 
         // A consumer that takes each new message at once would keep its whole backlog from being packed.
         bool preventsPacking = consumer.Held >= state.Memory.ManyMessages && state.Features.SparesRoom && queue.Messages.CanPack
             && state.NowMs < Math.Max(head.Message.PublishedMs, queue.UsedAtMs) + MaxWaitForPackingMs;
-        return !preventsPacking || HasSpare(queue, bytes: 0) || Yield(queue);
+        return !preventsPacking || HasSpare(queue, MarginOf(state, queue)) || Yield(queue);
     }
 
     /// <summary>Whether a receive request may get the head now.</summary>
     public bool TryForReceive(Queue queue, in StoredMessage head, in Receive receive) => !queue.Messages.IsPacked(head)
-        || TryForClient(queue, head, isNecessary: receive.RemoveAtDeadline || !queue.HasBusyReceivers);
+        || TryForClient(queue, head, isNecessary: receive.RemoveAtDeadline || !queue.HasBusyReceivers, hasPrefetch: false);
 
     /// <summary>Whether the head may become a dead letter. Behind waiting dead letters, it would probably wait, too.</summary>
     public bool TryForDeadLetter(Queue queue, in StoredMessage head)
     {
+        if (!queue.Messages.IsPacked(head))
+        {
+            return true;
+        }
+
         bool isNecessary = queue.Messages.DeadLetters == 0;
-        return !queue.Messages.IsPacked(head) || TryPay(queue, head, isNecessary, mayUseReserve: isNecessary) || Await(queue);
+        bool isPaid = TryPay(queue, head, isNecessary, MarginOf(state, queue)) || (isNecessary && HasReserve(queue, head));
+        return isPaid || Await(queue);
     }
 
-    private bool TryForClient(Queue queue, in StoredMessage head, bool isNecessary)
+    /// <param name="hasPrefetch">Whether the client has said how much it needs, and that is not much.</param>
+    private bool TryForClient(Queue queue, in StoredMessage head, bool isNecessary, bool hasPrefetch)
     {
-        // Also in a full broker, a consumer may acknowledge only after a thousand messages.
-        bool holdsLittle = queue.Messages.OrdinaryBytes < state.Memory.ManyMessages * Footprint.Message;
-        if (TryPay(queue, head, isNecessary, mayUseReserve: isNecessary || holdsLittle))
+        long margin = Math.Min(MarginOf(state, queue), hasPrefetch ? LastPartOf(queue) : long.MaxValue);
+        if (TryPay(queue, head, isNecessary, margin) || ((isNecessary || MayAwaitBatch(queue)) && HasReserve(queue, head)))
         {
             return true;
         }
@@ -87,7 +97,15 @@ internal sealed class Unpacking(EngineState state, RequestScope scope)
         return isNecessary || !state.Features.SparesRoom ? Await(queue) : Yield(queue);
     }
 
-    private bool TryPay(Queue queue, in StoredMessage head, bool isNecessary, bool mayUseReserve)
+    /// <summary>
+    /// A consumer may acknowledge only when it has a whole batch. A small batch harms nobody. And in a full broker, the
+    /// publishers have no room to keep, and get some only from that acknowledgement.
+    /// </summary>
+    private bool MayAwaitBatch(Queue queue) => queue.Messages.OrdinaryBytes < state.Memory.ManyMessages * Footprint.Message
+        || state.CheckMemory(queue.Host, LastPartOf(queue) + Footprint.Unpacked, Growth.Publish).IsRefused;
+
+    /// <summary>Pays for the head with spare memory or with the prepayment.</summary>
+    private bool TryPay(Queue queue, in StoredMessage head, bool isNecessary, long margin)
     {
         QueueMessages messages = queue.Messages;
         if (!state.Features.SparesRoom)
@@ -96,28 +114,32 @@ internal sealed class Unpacking(EngineState state, RequestScope scope)
         }
 
         long bytes = messages.BytesOfUnpacking(head);
-        if (HasSpare(queue, bytes))
+        if (HasSpare(queue, bytes + margin))
         {
             return true;
         }
 
         // A queue that holds nothing can always hold one message. It can exceed only the prepayment for a test block.
         long keptBytes = isNecessary ? 0 : messages.Prepayment / NecessaryDivisor;
-        if (bytes + keptBytes <= messages.UnusedPrepayment || messages.HoldsNothing)
+        if (bytes + keptBytes > messages.UnusedPrepayment && !messages.HoldsNothing)
         {
-            scope.Work += Work.Packing;
-            messages.UnpackPrepaid(head);
-            return true;
+            return false;
         }
 
-        return mayUseReserve && !CheckReserve(queue, bytes).IsRefused;
+        scope.Work += Work.Packing;
+        messages.UnpackPrepaid(head);
+        return true;
     }
 
-    private bool HasSpare(Queue queue, long bytes)
-    {
-        long needed = bytes + MarginOf(state, queue);
-        return !state.CheckMemory(queue.Host, needed, Growth.Publish).IsRefused && !TrashRoom.Check(state, needed).IsRefused;
-    }
+    /// <summary>A virtual host may have a limit of its own.</summary>
+    private long LastPartOf(Queue queue) =>
+        Math.Min(state.MemoryLimit, queue.Host.Info.Limits[Resource.MemoryBytes] ?? long.MaxValue) / LastPartDivisor;
+
+    private bool HasSpare(Queue queue, long bytes) =>
+        !state.CheckMemory(queue.Host, bytes, Growth.Publish).IsRefused && !TrashRoom.Check(state, bytes).IsRefused;
+
+    private bool HasReserve(Queue queue, in StoredMessage head) =>
+        state.Features.SparesRoom && !CheckReserve(queue, queue.Messages.BytesOfUnpacking(head)).IsRefused;
 
     /// <summary>
     /// Consumers may use half of the reserve between publishes and dead letters. With all of it, the messages that they reject

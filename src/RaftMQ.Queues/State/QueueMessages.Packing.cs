@@ -133,7 +133,7 @@ internal sealed partial class QueueMessages
             items.Sort(static (one, other) => one.Position.CompareTo(other.Position));
         }
 
-        List<ulong> unshared = Unshare(CollectionsMarshal.AsSpan(items));
+        List<ulong> unshared = Unshare(items);
         Block block = memory.BlockWriter.Write(start, CollectionsMarshal.AsSpan(items), entry);
         return new EncodedRange(start, start + positions, ordinary, unshared, block, freed - block.MemoryBytes);
     }
@@ -143,14 +143,15 @@ internal sealed partial class QueueMessages
     /// the trash then counts the same bytes again. Call this before any copy is released: the queue may have two of one body.
     /// </summary>
     /// <returns>The positions of the last copies.</returns>
-    private List<ulong> Unshare(Span<BlockItem> items)
+    private List<ulong> Unshare(List<BlockItem> items)
     {
         List<ulong> positions = [];
-        foreach (ref BlockItem item in items)
+        for (int i = 0; i < items.Count; i++)
         {
+            BlockItem item = items[i];
             if (item.Message.IsShared && !host.IsLedger && memory.SharedBodies.IsLast(item.Message))
             {
-                item = item with { Message = item.Message.Unshared() };
+                items[i] = item with { Message = item.Message.Unshared() };
                 positions.Add(item.Position);
             }
         }

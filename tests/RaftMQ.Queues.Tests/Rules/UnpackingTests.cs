@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
@@ -97,13 +98,44 @@ public sealed class UnpackingTests
         _engine.Do(new PauseQueue(Name, IsPaused: false));
         _engine.Wait(0);
 
-        for (int round = 0; round < 3 * Positions; round++)
+        for (int round = 0; round < Positions + 2; round++)
         {
             Delivery[] held = _engine.HeldBy(healthy, "q");
             held.ShouldNotBeEmpty();
             _engine.Accept(held);
             _engine.Accept([_engine.Receive("q").ShouldHaveSingleItem()]);
         }
+    }
+
+    /// <summary>The honest twin: each worker acknowledges only when it has all that its prefetch allows.</summary>
+    [Fact]
+    public void Workers_with_a_prefetch_get_their_whole_batches()
+    {
+        _engine.PublishMany("q", Backlog);
+        _engine.Do(new PauseQueue(Name, IsPaused: true));
+        ulong[] workers = [.. Enumerable.Range(1, 4).Select(id => _engine.Subscribe("q", (uint)id, prefetch: 150))];
+
+        _engine.Do(new PauseQueue(Name, IsPaused: false));
+        _engine.Wait(0);
+
+        workers.Select(worker => _engine.HeldBy(worker, "q").Length).ShouldBe([150, 150, 150, 150]);
+    }
+
+    [Fact]
+    public void A_consumer_without_a_prefetch_gets_a_large_batch_in_a_full_broker()
+    {
+        // Consumers may use 1/128 of the used memory beyond the limit for publishes. Empty queues fill it fastest.
+        _engine.PublishMany("q", Backlog);
+        _engine.Limit(EngineLimit.MaxMemoryBytes, 100 * LimitBytes);
+        IEnumerable<QueueName> names = Enumerable.Range(0, 2_500).Select(number => QueueName.Of($"{number}"));
+        _engine.DoTogether([.. names.Select(name => Request.Encode(new DeclareQueue(name, QueueSettings.Default)))]);
+        _engine.FillTo(85);
+        _engine.Wait(0);
+
+        SubscribeGreedy();
+        _engine.Wait(0);
+
+        _engine.Queue("q").Held.ShouldBeGreaterThan(32 * Positions);
     }
 
     [Fact]
