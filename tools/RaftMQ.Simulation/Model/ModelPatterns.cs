@@ -12,12 +12,12 @@ internal static class ModelPatterns
     /// <summary>Whether a message matches a binding, for this type of exchange.</summary>
     public static bool Matches(
         BindingInfo binding, ExchangeType type, Utf8Text routingKey, FieldTable headers, ClusterFeatures features) => type switch
-    {
-        ExchangeType.Direct => binding.RoutingKey == routingKey,
-        ExchangeType.Fanout => true,
-        ExchangeType.Topic => MatchesWords(Words(binding.RoutingKey), Words(routingKey)),
-        _ => MatchesHeaders(binding.Arguments, headers, features.MatchesHeadersByContent),
-    };
+        {
+            ExchangeType.Direct => binding.RoutingKey == routingKey,
+            ExchangeType.Fanout => true,
+            ExchangeType.Topic => MatchesWords(Words(binding.RoutingKey), Words(routingKey)),
+            _ => MatchesHeaders(binding.Arguments, headers, features.MatchesHeadersByContent),
+        };
 
     public static FieldTable HeadersIn(ReadOnlyMemory<byte> properties) =>
         MessageProperties.TryRead(properties, out MessageProperties read) ? read.Headers ?? default : default;
