@@ -121,14 +121,17 @@ public sealed class UnpackingTests
         workers.Select(worker => _engine.HeldBy(worker, "q").Length).ShouldBe([150, 150, 150, 150]);
     }
 
-    [Fact]
+    [SlowFact]
     public void A_consumer_without_a_prefetch_gets_a_large_batch_in_a_full_broker()
     {
         // Consumers may use 1/128 of the used memory beyond the limit for publishes. Empty queues fill it fastest.
         _engine.PublishMany("q", Backlog);
         _engine.Limit(EngineLimit.MaxMemoryBytes, 100 * LimitBytes);
-        IEnumerable<QueueName> names = Enumerable.Range(0, 2_500).Select(number => QueueName.Of($"{number}"));
-        _engine.DoTogether([.. names.Select(name => Request.Encode(new DeclareQueue(name, QueueSettings.Default)))]);
+        foreach (QueueName[] names in Enumerable.Range(0, 2_500).Select(number => QueueName.Of($"{number}")).Chunk(1_000))
+        {
+            _engine.DoTogether([.. names.Select(name => Request.Encode(new DeclareQueue(name, QueueSettings.Default)))]);
+        }
+
         _engine.FillTo(85);
         _engine.Wait(0);
 

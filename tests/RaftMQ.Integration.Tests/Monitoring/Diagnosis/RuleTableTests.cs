@@ -665,21 +665,34 @@ public sealed class RuleTableTests : IAsyncLifetime
     [Fact]
     public async Task A_full_memory_names_its_largest_queue_and_the_queue_that_cannot_unpack()
     {
-        await RestartWithMemoryAsync(1_000_000);
-        await FillAsync("{}", 1_000);
-        for (int i = 0; i < 19; i++)
-        {
-            await PublishAsync(1_000);
-        }
+        await FillPackedAsync();
 
-        for (int i = 0; i < 200; i++)
+        // Nobody will ack these messages, so their deliveries do not yield to the publishers.
+        for (int i = 0; i < 20; i++)
         {
-            await _service.Post($"{Jobs}/receive", """{"maxMessages":100,"visibilityTimeoutMs":600000}""");
+            await SubmitAsync(new Receive(QueueName.Of("jobs"), 1_000, LeaseMs: 600_000) { RemoveAtDeadline = true });
         }
 
         string[] warnings = await WarningsAsync();
         warnings.ShouldContain(text => Regex.IsMatch(text, "^limit .* of them for the queue jobs, and gets no more"));
         warnings.ShouldContain(text => text.StartsWith("blocked jobs: the memory is full", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_queue_whose_consumers_never_ack_says_why_it_delivers_no_more()
+    {
+        await FillPackedAsync();
+        for (int i = 0; i < 200; i++)
+        {
+            await _service.Post($"{Jobs}/receive", """{"maxMessages":100,"visibilityTimeoutMs":600000}""");
+        }
+
+        await _service.SkipTimeAsync(60_000);
+        await _service.Post($"{Jobs}/receive", "{}");
+
+        string[] warnings = await WarningsAsync();
+        warnings.ShouldContain(text => Regex.IsMatch(text, "^blocked jobs: consumers have .* unacked"));
+        warnings.ShouldNotContain(text => text.Contains("gets no more", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -715,6 +728,16 @@ public sealed class RuleTableTests : IAsyncLifetime
 
     private async Task UnbindAsync(string key) =>
         await SubmitAsync(new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("jobs"), Utf8Text.Of(key)) { Removes = true });
+
+    private async Task FillPackedAsync()
+    {
+        await RestartWithMemoryAsync(1_000_000);
+        await FillAsync("{}", 1_000);
+        for (int i = 0; i < 19; i++)
+        {
+            await PublishAsync(1_000);
+        }
+    }
 
     private async Task FillAsync(string settings, int count)
     {
