@@ -19,7 +19,7 @@ public sealed class CostlyBlocksTests
     [SlowTheory]
     [InlineData(1, 100_000_000)]
     [InlineData(1, 1)]
-    [InlineData(3, 100_000_000)]
+    [FullData(3, 100_000_000)]
     public void A_node_with_such_a_state_starts_and_has_all_its_messages(int nodes, int snapshotLogBytes)
     {
         var cluster = new TestCluster(seed: 1, nodes, options => options with { SnapshotLogBytes = snapshotLogBytes });

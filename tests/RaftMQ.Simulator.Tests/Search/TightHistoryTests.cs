@@ -19,13 +19,15 @@ public sealed class TightHistoryTests
     }
 
     /// <summary>Version 4 has no rule for these promises. So this shows that each oracle can find a fault.</summary>
+    /// <param name="firstSeed">Where the search begins. This only saves time.</param>
     [SlowTheory]
-    [InlineData(PromiseKind.Memory)]
-    [InlineData(PromiseKind.Trash)]
-    [InlineData(PromiseKind.Rest)]
-    [InlineData(PromiseKind.Erasure)]
-    public void The_rules_of_cluster_version_4_break_each_promise(PromiseKind promise) =>
-        Enumerable.Range(1, 300).Any(seed => BrokenBy(seed, new ClusterFeatures(4)).ContainsKey(promise)).ShouldBeTrue();
+    [InlineData(PromiseKind.Memory, 24)]
+    [InlineData(PromiseKind.Trash, 152)]
+    [InlineData(PromiseKind.Rest, 152)]
+    [InlineData(PromiseKind.Erasure, 62)]
+    public void The_rules_of_cluster_version_4_break_each_promise(PromiseKind promise, int firstSeed) =>
+        Enumerable.Range(firstSeed, 300).Any(seed => BrokenBy(seed, new ClusterFeatures(4)).ContainsKey(promise))
+            .ShouldBeTrue();
 
     private static IReadOnlyDictionary<PromiseKind, string> BrokenBy(int seed, ClusterFeatures features) =>
         Trial.BrokenBy(TightHistory.Draw(new RandomSource((ulong)seed)), features);
