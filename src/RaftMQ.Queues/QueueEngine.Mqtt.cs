@@ -21,7 +21,8 @@ public sealed partial class QueueEngine
 
     /// <summary>
     /// The dormant session that should end because a virtual host lacks a resource; null for none. For messages, bytes and
-    /// memory, it is the largest one, and otherwise the one that is offline longest. Visits all queues.
+    /// memory, it is the largest one, and otherwise the one that is offline longest, if possible without
+    /// messages. Visits all queues.
     /// </summary>
     /// <param name="isForDevice">Whether another session or its subscription needs the resource.</param>
     /// <param name="nowMs">The current log time.</param>

@@ -3,8 +3,11 @@ namespace RaftMQ.Queues.Views;
 /// <summary>Chooses the MQTT session that gives way when a virtual host is full (src/RaftMQ.Mqtt/README.md#sessions).</summary>
 internal static class DormantSessions
 {
-    /// <summary>Dormant sessions may keep a tenth of a limit. With less, they are not the cause of a shortage.</summary>
-    private const int KeptDivisor = 10;
+    /// <summary>
+    /// Dormant sessions may keep half of a limit. With less, the other queues cause the shortage. A forgotten queue must pause
+    /// its publishers, and must not cost the commands of devices that are off for a weekend.
+    /// </summary>
+    private const int KeptDivisor = 2;
 
     public static bool IsDormant(Queue queue, long nowMs) => queue is { Claim.OutlivesOwner: true, Owner: 0 }
         && queue.Layers.Overrides.TryGet(QueueSetting.ExpiresUnusedMs, out long? expiryMs) && expiryMs == MqttQueues.OpenEndedMs
@@ -15,7 +18,7 @@ internal static class DormantSessions
     {
         bool isSpace = ResourceRow.Of(resource).IsSpace;
         Queue? victim = null;
-        (long Size, long OfflineMs) highest = default;
+        (long Merit, long OfflineMs) highest = default;
         long total = 0;
         Dictionary<Queue, long> ofShared = isSpace ? UseOfSharedSubscriptions(state, host, resource, nowMs) : [];
         foreach (Queue queue in state.Queues.InOrder.Where(queue => queue.Host == host && IsDormant(queue, nowMs)))
@@ -27,7 +30,7 @@ internal static class DormantSessions
             }
 
             total += used;
-            (long, long) rank = (isSpace ? used : 0, nowMs - queue.UsedAtMs);
+            (long, long) rank = (isSpace ? used : MeritOfPlace(queue), nowMs - queue.UsedAtMs);
             if (rank.CompareTo(highest) > 0)
             {
                 highest = rank;
@@ -36,8 +39,11 @@ internal static class DormantSessions
         }
 
         bool takesItsPlace = isForDevice && !isSpace;
-        return takesItsPlace || total >= LimitOf(state, host, resource) / KeptDivisor ? victim : null;
+        return takesItsPlace || total > LimitOf(state, host, resource) / KeptDivisor ? victim : null;
     }
+
+    /// <summary>Each session frees one place, so a session without messages goes before all others.</summary>
+    private static long MeritOfPlace(Queue queue) => queue.Messages.Count == 0 ? 1 : 0;
 
     /// <summary>A shared subscription ends with its last member. So if all members are dormant, each is charged a part.</summary>
     private static Dictionary<Queue, long> UseOfSharedSubscriptions(

@@ -53,7 +53,7 @@ public sealed class DormantSessionsTests
     [InlineData(Resource.Messages, EngineLimit.MaxMessages)]
     [InlineData(Resource.Bytes, EngineLimit.MaxBytes)]
     [InlineData(Resource.MemoryBytes, EngineLimit.MaxMemoryBytes)]
-    public void The_largest_session_gives_way_if_dormant_sessions_use_much_of_the_limit(Resource resource, EngineLimit limit)
+    public void The_largest_session_gives_way_if_dormant_sessions_use_most_of_the_limit(Resource resource, EngineLimit limit)
     {
         _test.SetVersion(5);
         GoOffline("older", MqttQueues.OpenEndedMs, filter: "other");
@@ -64,9 +64,27 @@ public sealed class DormantSessionsTests
         _test.Wait(DayMs);
         Victim(resource).ShouldBeNull();
 
-        _test.Do(new ChangeLimits(new LimitChanges().Set(limit, 2 * _test.Engine.Used(0, resource))));
+        _test.Do(new ChangeLimits(new LimitChanges().Set(limit, 3 * _test.Engine.Used(0, resource))));
+        Victim(resource).ShouldBeNull();
+
+        _test.Do(new ChangeLimits(new LimitChanges().Set(limit, _test.Engine.Used(0, resource))));
 
         Victim(resource).ShouldBe(QueueOf("larger"));
+    }
+
+    [Theory]
+    [InlineData(Resource.Queues)]
+    [InlineData(Resource.Bindings)]
+    public void A_session_without_messages_gives_up_its_place_before_an_older_one_with_messages(Resource resource)
+    {
+        _test.SetVersion(5);
+        GoOffline("older", MqttQueues.OpenEndedMs);
+        _test.Wait(1);
+        GoOffline("empty", MqttQueues.OpenEndedMs, filter: "other");
+
+        _test.Wait(DayMs);
+
+        Victim(resource).ShouldBe(QueueOf("empty"));
     }
 
     [Fact]
