@@ -8,7 +8,7 @@ const amqp = require('amqplib');
 
 const count = 1000;
 const queue = 'with-amqplib';
-const ports = process.env.RAFTMQ_AMQP_PORTS.split(' ');
+const ports = process.env.TEST_AMQP_PORTS.split(' ');
 const pause = () => new Promise(resolve => setTimeout(resolve, 100));
 
 async function connect() {

@@ -8,7 +8,7 @@ using Amqp.Framing;
 
 const int Count = 3_000;
 const string Queue = "with-amqpnetlite";
-string[] ports = Environment.GetEnvironmentVariable("RAFTMQ_AMQP_PORTS")!.Split(' ');
+string[] ports = Environment.GetEnvironmentVariable("TEST_AMQP_PORTS")!.Split(' ');
 var unaccepted = new ConcurrentDictionary<int, bool>(Enumerable.Range(0, Count).ToDictionary(number => number, _ => true));
 HashSet<int> missing = [.. unaccepted.Keys];
 int attempts = 0;

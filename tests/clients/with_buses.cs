@@ -10,7 +10,7 @@ using Rebus.Routing.TypeBased;
 using WithBuses;
 
 const int Count = 1000;
-string[] nodes = [.. Environment.GetEnvironmentVariable("RAFTMQ_AMQP_PORTS")!.Split(' ').Select(port => $"127.0.0.1:{port}")];
+string[] nodes = [.. Environment.GetEnvironmentVariable("TEST_AMQP_PORTS")!.Split(' ').Select(port => $"127.0.0.1:{port}")];
 var seen = new ConcurrentDictionary<string, bool>();
 var tried = new ConcurrentDictionary<int, bool>();
 Func<Job, Task> send = args[1] == "rebus" ? await StartRebusAsync() : await StartMassTransitAsync();

@@ -12,7 +12,7 @@ from celery import Celery
 from celery.signals import task_received, worker_ready
 from kombu import Exchange, Queue
 
-PORT = os.environ["RAFTMQ_AMQP_PORTS"].split()[0]
+PORT = os.environ["TEST_AMQP_PORTS"].split()[0]
 RUN = os.environ.setdefault("BUSY_RUN", uuid.uuid4().hex[:6])
 QUEUES = [f"busy-{RUN}-{number}" for number in range(4)]
 

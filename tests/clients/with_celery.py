@@ -9,7 +9,7 @@ import time
 
 from celery import Celery, chord
 
-PORTS = os.environ["RAFTMQ_AMQP_PORTS"].split()
+PORTS = os.environ["TEST_AMQP_PORTS"].split()
 
 app = Celery(
     "with_celery",

@@ -12,7 +12,7 @@ using WithDotnet;
 const int Count = 200;
 string killLeader = args[0];
 string[] urls = Environment.GetEnvironmentVariable("RAFTMQ_URLS")!.Split(' ');
-string[] ports = Environment.GetEnvironmentVariable("RAFTMQ_AMQP_PORTS")!.Split(' ');
+string[] ports = Environment.GetEnvironmentVariable("TEST_AMQP_PORTS")!.Split(' ');
 string leader = $"127.0.0.1:{ports[await FindLeaderAsync()]}";
 string[] others = [.. ports.Select(port => $"127.0.0.1:{port}").Where(node => node != leader)];
 var received = new ConcurrentDictionary<(string Client, int Number), bool>();

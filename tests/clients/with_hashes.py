@@ -1,6 +1,6 @@
 """Hash exchanges keep each key in one queue, and give each queue its share of the keys.
 
-The same program runs on RabbitMQ: RAFTMQ_AMQP_PORTS=5672 python3 with_hashes.py
+The same program runs on RabbitMQ: TEST_AMQP_PORTS=5672 python3 with_hashes.py
 RabbitMQ needs the plugins rabbitmq_consistent_hash_exchange and rabbitmq_sharding.
 """
 import os
@@ -10,7 +10,7 @@ import pika
 
 KEYS = 60_000
 REPEATED = 3_000
-PORTS = [int(port) for port in os.environ["RAFTMQ_AMQP_PORTS"].split()]
+PORTS = [int(port) for port in os.environ["TEST_AMQP_PORTS"].split()]
 
 
 def spread(channel, kind, expected):

@@ -9,7 +9,7 @@ from celery import Celery
 from celery.signals import task_received
 
 KILLS = 12
-PORT = os.environ["RAFTMQ_AMQP_PORTS"].split()[0]
+PORT = os.environ["TEST_AMQP_PORTS"].split()[0]
 
 # Celery's defaults: no confirms, a classic queue.
 app = Celery("with_killed_celery", broker=f"amqp://guest:guest@127.0.0.1:{PORT}//")

@@ -14,7 +14,7 @@ import urllib.request
 
 import paho.mqtt.client as mqtt
 
-PORTS = [int(port) for port in os.environ["RAFTMQ_MQTT_PORTS"].split()]
+PORTS = [int(port) for port in os.environ["TEST_MQTT_PORTS"].split()]
 URLS = os.environ["RAFTMQ_URLS"].split()
 VERSIONS = ["mqttv31", "mqttv311", "mqttv50"]
 ROUNDS = 100

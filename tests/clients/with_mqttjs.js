@@ -5,7 +5,7 @@ const path = require('node:path');
 const mqtt = require('mqtt');
 
 const count = 600;
-const servers = process.env.RAFTMQ_WEB_MQTT_PORTS.split(' ').map(port => ({ host: '127.0.0.1', port: Number(port) }));
+const servers = process.env.TEST_WEB_MQTT_PORTS.split(' ').map(port => ({ host: '127.0.0.1', port: Number(port) }));
 
 /** One client begins at each node, so one of them loses its node. */
 function connect(clientId, first) {

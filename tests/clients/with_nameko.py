@@ -13,7 +13,7 @@ from nameko.rpc import RpcProxy, rpc
 from nameko.runners import ServiceRunner
 from nameko.standalone.rpc import ClusterRpcProxy
 
-CONFIG = {"AMQP_URI": f"pyamqp://guest:guest@127.0.0.1:{os.environ['RAFTMQ_AMQP_PORTS'].split()[0]}//"}
+CONFIG = {"AMQP_URI": f"pyamqp://guest:guest@127.0.0.1:{os.environ['TEST_AMQP_PORTS'].split()[0]}//"}
 RUN = uuid.uuid4().hex[:6]
 CALLS = 50
 

@@ -12,7 +12,7 @@ COUNT = 1000
 DELAY_SECONDS = 3
 HERE = os.path.dirname(os.path.abspath(__file__))
 KIND = os.environ["QUEUE_TYPE"]
-PORTS = os.environ["RAFTMQ_AMQP_PORTS"].split()
+PORTS = os.environ["TEST_AMQP_PORTS"].split()
 
 app = Celery("with_new_celery", broker=";".join(f"amqp://guest:guest@127.0.0.1:{port}//" for port in PORTS))
 app.conf.update(

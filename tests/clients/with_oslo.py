@@ -9,7 +9,7 @@ from oslo_config import cfg
 from oslo_messaging._metrics.client import oslo_messaging_metrics
 
 COUNT = 500
-URL = "rabbit://" + ",".join(f"guest:guest@127.0.0.1:{port}" for port in os.environ["RAFTMQ_AMQP_PORTS"].split()) + "/"
+URL = "rabbit://" + ",".join(f"guest:guest@127.0.0.1:{port}" for port in os.environ["TEST_AMQP_PORTS"].split()) + "/"
 
 
 class Endpoint:

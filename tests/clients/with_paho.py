@@ -14,7 +14,7 @@ import paho.mqtt.client as mqtt
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
-PORTS = [int(port) for port in os.environ["RAFTMQ_MQTT_PORTS"].split()]
+PORTS = [int(port) for port in os.environ["TEST_MQTT_PORTS"].split()]
 URLS = os.environ["RAFTMQ_URLS"].split()
 WINDOW = 20
 BETWEEN_KILLS = 300

@@ -10,7 +10,7 @@ import pika
 from pika.exceptions import AMQPError, UnroutableError
 
 COUNT = 1_000
-PORTS = [int(port) for port in os.environ["RAFTMQ_AMQP_PORTS"].split()]
+PORTS = [int(port) for port in os.environ["TEST_AMQP_PORTS"].split()]
 
 
 def kill_leader():

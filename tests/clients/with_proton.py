@@ -12,7 +12,7 @@ from proton.handlers import MessagingHandler
 from proton.reactor import Container, LinkOption
 
 COUNT = 3_000
-PORTS = os.environ["RAFTMQ_AMQP_PORTS"].split()
+PORTS = os.environ["TEST_AMQP_PORTS"].split()
 unaccepted = set(range(COUNT))
 missing = set(range(COUNT))
 has_killed = False

@@ -6,7 +6,7 @@ const rhea = require('rhea');
 
 const count = 3000;
 const queue = { address: 'with-rhea', capabilities: ['queue'] };
-const ports = process.env.RAFTMQ_AMQP_PORTS.split(' ');
+const ports = process.env.TEST_AMQP_PORTS.split(' ');
 const unaccepted = new Set(Array(count).keys());
 const missing = new Set(unaccepted);
 let attempts = 0;

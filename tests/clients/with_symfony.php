@@ -25,7 +25,7 @@ final class Job
 
 function transport(string $name): AmqpTransport
 {
-    $port = strtok(getenv('RAFTMQ_AMQP_PORTS'), ' ');
+    $port = strtok(getenv('TEST_AMQP_PORTS'), ' ');
     return new AmqpTransport(Connection::fromDsn("amqp://guest:guest@127.0.0.1:$port/%2f/symfony-$name?confirm_timeout=10"));
 }
 
