@@ -7,8 +7,10 @@ case ${1:-rabbitmq-server} in
         [ $# -eq 0 ] || shift
         exec rabbitmq-server "$@"
         ;;
-    # The base image has another program with the name top.
-    top | -*) ;;
+    # Our commands win over programs of the same name. A path, such as /usr/bin/tail, runs those.
+    backup | bind | cancel | classroom | cluster | completion | connection | context | definitions | dev | drops | exchange) ;;
+    help | inspect | install | message | migrate | peek | policy | publish | queue | read | receive | recover | restore) ;;
+    secure | status | tail | test | token | top | trace | trash | unbind | user | version | vhost | -*) ;;
     *) if command -v "$1" >/dev/null || [ "${1#*/}" != "$1" ]; then exec "$@"; fi ;;
 esac
 

@@ -48,8 +48,8 @@ public sealed partial class MessageBroker
 
     public AccessOptions Options { get; }
 
-    /// <inheritdoc cref="Logins.AllowsAnonymous"/>
-    public bool AllowsAnonymous => _logins.AllowsAnonymous;
+    /// <summary>Whether a client without credentials can log in from any address at all.</summary>
+    public bool AllowsAnonymous => Options.Policy.ReachOf(user: null) != Reach.Nowhere;
 
     /// <inheritdoc cref="IQueueService.Clock"/>
     public TimeProvider Clock { get; }

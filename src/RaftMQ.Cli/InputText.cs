@@ -5,8 +5,6 @@ internal static class InputText
 {
     public const string StandardInput = "standard input";
 
-    private const int MaxSecretCharacters = 1_023;
-
     /// <param name="path">Null for standard input.</param>
     /// <param name="option">The option or the argument that names the input.</param>
     /// <exception cref="CommandFailedException">The input cannot be read, is too large, or is no text.</exception>
@@ -27,19 +25,13 @@ internal static class InputText
     /// <exception cref="CommandFailedException">The file cannot be read, or its first line is empty or too long.</exception>
     public static string FirstLineOf(string path, string option)
     {
-        string line;
         try
         {
-            line = TextFile.ReadFirstLine(path, MaxSecretCharacters);
+            return TextFile.ReadSecret(path);
         }
         catch (TextFileException unreadable)
         {
             throw new CommandFailedException(ExitCode.Configuration, $"{option}: {unreadable.Message}");
         }
-
-        return line.Length is > 0 and <= MaxSecretCharacters ? line : throw new CommandFailedException(
-            ExitCode.Configuration,
-            $"{option}: the first line of {path} is {(line.Length == 0 ? "empty" : "too long")}; "
-            + "write the password or passphrase there");
     }
 }

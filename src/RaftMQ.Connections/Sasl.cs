@@ -23,7 +23,8 @@ public sealed class Sasl(ConnectionContext client, bool offersAnonymous, bool of
         "AMQPLAIN" when offersAmqPlain => new(Of(ReadAmqPlain(response))),
         "ANONYMOUS" => new(_nothing),
         "EXTERNAL" when _certificate is not null => new(_nothing with { Certificate = _certificate }),
-        "EXTERNAL" => new(_nothing, "EXTERNAL needs TLS with a client certificate"),
+        "EXTERNAL" => new(
+            _nothing, "EXTERNAL needs the setting security.amqpExternal, and TLS with a client certificate that names a user"),
         _ => new(_nothing, $"the mechanism {mechanism} is not known; use PLAIN{(offersAmqPlain ? " or AMQPLAIN" : "")}"),
     };
 

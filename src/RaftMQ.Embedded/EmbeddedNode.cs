@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
+using RaftMQ.Broker.Security;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Session;
@@ -337,6 +338,7 @@ public sealed class EmbeddedNode
             Peers = new PeerNetworkOptions { Address = $"{_peers}", Listen = _peers, Peers = OtherNodes() },
             DataFolder = Path.Combine(_broker.Options.DataFolder ?? "", $"node-{Id}"),
             JournalFiles = _disk is null ? null : _journal,
+            Access = new AccessOptions { Policy = AccessPolicy.ForDevelopment },
             Definitions = new StartDefinitions
             {
                 Location = _broker.Options.DefinitionsFile,

@@ -43,9 +43,6 @@ public sealed record MqttOptions : ConnectionOptions
     /// <summary>The virtual host of a client whose user name has no prefix <c>vhost:</c>.</summary>
     public string VirtualHost { get; init; } = "/";
 
-    /// <summary>The login of a client that sends neither a user name nor a certificate; null for none.</summary>
-    public NetworkCredential? AnonymousLogin { get; init; }
-
     /// <summary>The version of the program, for <c>$SYS/broker/version</c>.</summary>
     public string Version { get; init; } = "";
 }

@@ -45,7 +45,7 @@ def start_node(node):
     members = [{"node": each, "client": f"127.0.0.1:{HTTP[each]}", "peer": f"127.0.0.1:{PEER[each]}"} for each in NODES]
     with open(f"{node}.json", "w") as file:
         json.dump({"nodeId": node, "dataFolder": f"data{node}", "members": members, "amqpListen": f"127.0.0.1:{AMQP[node]}"}, file)
-    variables = {"RAFTMQ_PROXY_PROTOCOL_AMQP_FROM": "127.0.0.2"}
+    variables = {"RAFTMQ_PROXY_PROTOCOL_AMQP_FROM": "127.0.0.2", "RAFTMQ_SECURITY_ANONYMOUS": "true"}
     return subprocess.Popen([*RAFTMQ, "serve", "--config", f"{node}.json"], env=os.environ | variables, stderr=subprocess.DEVNULL)
 
 

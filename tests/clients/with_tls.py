@@ -85,7 +85,8 @@ with tempfile.TemporaryDirectory() as temporary:
     create_certificates()
     with open("node.json", "w") as file:
         member = {"node": 1, "client": f"127.0.0.1:{HTTP_PORT}", "peer": f"127.0.0.1:{PEER_PORT}"}
-        json.dump({"nodeId": 1, "dataFolder": "data", "amqpListen": f"127.0.0.1:{AMQP_PORT}", "members": [member]}, file)
+        amqp = {"amqpListen": f"127.0.0.1:{AMQP_PORT}", "security": {"amqpExternal": True}}
+        json.dump({"nodeId": 1, "dataFolder": "data", "members": [member]} | amqp, file)
     serve = [*RAFTMQ, "serve", "--config", "node.json", "--tls-folder", "secrets/localhost"]
     node = subprocess.Popen(serve, stderr=subprocess.DEVNULL)
     try:

@@ -37,6 +37,8 @@ def fill_root(program):
     for folder in ["etc/rabbitmq/conf.d", "var/lib/rabbitmq", "tmp"]:
         os.makedirs(f"root/{folder}")
         os.chmod(f"root/{folder}", 0o1777)
+    for name in ["enabled_plugins", "conf.d/10-defaults.conf"]:
+        add(f"{IMAGE}/{name}", f"/etc/rabbitmq/{name}", 0o644)
     with open("root/etc/passwd", "w") as file:
         file.write("root:x:0:0::/:/bin/sh\nrabbitmq:x:999:999::/var/lib/rabbitmq:/bin/sh\n")
 

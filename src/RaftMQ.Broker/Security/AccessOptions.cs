@@ -4,20 +4,16 @@ namespace RaftMQ.Broker.Security;
 public sealed record AccessOptions
 {
     /// <summary>
-    /// The default of the three limits of failed logins with <see cref="GuestAccess.Stored"/>. All clients of a container come
+    /// The default of the three limits of failed logins with <see cref="ClientsShareAddress"/>. All clients of a container come
     /// from one address, so one client with a wrong password would lock the others out. A node verifies one password at a time,
     /// so clients that only retry stay below this number.
     /// </summary>
     private const int MaxFailuresOfSharedAddress = 1_000;
 
-    /// <summary>From where the user guest may log in.</summary>
-    public GuestAccess Guest { get; init; } = GuestAccess.Loopback;
+    public AccessPolicy Policy { get; init; } = new();
 
-    /// <summary>
-    /// Whether <see cref="GuestAccess.Loopback"/> refuses clients without credentials once an administrator has a password. Many
-    /// proxies add no header, so the node cannot tell their clients from those of this machine. False for development and tests.
-    /// </summary>
-    public bool DemandsCredentials { get; init; }
+    /// <summary>Whether the node expects that all its clients come from one address.</summary>
+    public bool ClientsShareAddress { get; init; }
 
     /// <summary>
     /// The password hash of the first administrator; null for none. Ignored once the cluster has created that administrator, even
@@ -39,9 +35,6 @@ public sealed record AccessOptions
     /// <see cref="long.MaxValue"/> means no timeout.
     /// </summary>
     public long? ConsumerTimeoutMs { get; init; }
-
-    /// <summary>The stored users that may log in only from this machine.</summary>
-    public IReadOnlyList<string> LoopbackUsers { get; init; } = [];
 
     /// <summary>The provider whose JWTs log in; null for none.</summary>
     public IOpenIdProvider? OpenId { get; init; }
@@ -71,21 +64,7 @@ public sealed record AccessOptions
     }
 
     private int LimitOfFailures(int chosen, int usual) =>
-        chosen > 0 ? chosen : Guest == GuestAccess.Stored ? MaxFailuresOfSharedAddress : usual;
-}
-
-/// <summary>From where the user guest may log in, whether it is built in or stored (src/RaftMQ.Broker/README.md#users).</summary>
-public enum GuestAccess
-{
-    /// <summary>From this machine.</summary>
-    Loopback,
-
-    Off,
-
-    Anywhere,
-
-    /// <summary>There is no built-in guest, and every client needs credentials. A stored guest is an ordinary user.</summary>
-    Stored,
+        chosen > 0 ? chosen : ClientsShareAddress ? MaxFailuresOfSharedAddress : usual;
 }
 
 public interface IOpenIdProvider : IDisposable

@@ -1,6 +1,6 @@
 namespace RaftMQ.Broker.Security;
 
-/// <summary>The credentials that a client presents to log in. A client with empty credentials logs in as the guest.</summary>
+/// <summary>The credentials that a client presents to log in.</summary>
 /// <param name="address">The address of the client; null for a client in this process.</param>
 public readonly struct Credentials(IPAddress? address)
 {
@@ -27,6 +27,11 @@ public readonly struct Credentials(IPAddress? address)
     /// requests that only show the node's status.
     /// </summary>
     public bool NeedsNoLeader { get; init; }
+
+    /// <summary>Whether the client shows neither a secret nor a certificate.</summary>
+    public bool IsEmpty => Secret is null && Certificate is null;
+
+    public bool IsFromThisMachine => IPAddress.IsLoopback(Address) && !MayBeRemote;
 
     internal IClientConnection? Connection { private get; init; }
 

@@ -5,6 +5,9 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private const string WrongPassword = "the user or the password is wrong";
     private const string NoCredentials = "the request has no credentials";
 
+    /// <summary>The <see cref="User.PasswordVersion"/> of a password that the first change of the accounts has set.</summary>
+    private const long FirstPasswordVersion = 1;
+
     /// <summary>A client may send its login and its messages, and leave at once. That works unless logins are so slow.</summary>
     private static readonly TimeSpan LongestWaitOfAbsent = TimeSpan.FromSeconds(5);
 
@@ -16,82 +19,80 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     {
         { Secret: null, Certificate: { IsNode: true } node } => ValueTask.FromResult(
             new Login(CertificateLogin.NodeName, LoginMethod.NodeCertificate) { ExpiresAt = node.ExpiresAt }),
-        { Secret: null, Certificate: null } => VerifyGuestAsync(shown, cancellation),
-        { User: User.Guest, Secret: User.Guest } when options.Guest != GuestAccess.Stored =>
-            VerifyGuestAsync(shown, cancellation),
+        { IsEmpty: true } or { User: User.Guest, Secret: User.Guest } => VerifyGuestAsync(shown, cancellation),
         { User: { } user, Secret: { } secret } when !IsToken(secret) => VerifyPasswordAsync(shown, user, secret, cancellation),
         _ => VerifyProofAsync(shown, cancellation),
-    };
-
-    /// <summary>Whether a client without credentials counts as the guest, as far as this node knows the users.</summary>
-    public bool AllowsAnonymous => options.Guest switch
-    {
-        GuestAccess.Anywhere => true,
-        GuestAccess.Loopback =>
-            !options.DemandsCredentials || accounts.Latest is { HasAdminWithPassword: false, HasLostAdminPassword: false },
-        _ => false,
     };
 
     private bool IsToken(string secret) =>
         TokenText.IsToken(secret) || (options.OpenId is not null && TokenText.IsJwt(secret));
 
-    /// <summary>
-    /// Applies <see cref="AccessOptions.Guest"/> to every login of a user named guest. Most definitions files have such a user
-    /// with a known password, and an import must not open the cluster.
-    /// </summary>
-    private void RequireAllowedHere(string user, in Credentials shown)
+    /// <inheritdoc cref="AccessPolicy.ReachOf"/>
+    private void RequireAllowedHere(string? user, in Credentials shown, bool gotKnownPasswordLater = false)
     {
-        string? refusal = user != User.Guest ? null : options.Guest switch
+        Reach reach = options.Policy.ReachOf(user, gotKnownPasswordLater);
+        if (reach == Reach.Nowhere)
         {
-            GuestAccess.Loopback when shown.MayBeRemote =>
-                "the user guest must address this node as localhost or by its IP address, and not through a proxy",
-            GuestAccess.Loopback when !IPAddress.IsLoopback(shown.Address) => "the user guest can log in from this machine only",
-            GuestAccess.Off => "this node has no user guest",
-            _ => null,
-        };
-        if (options.LoopbackUsers.Contains(user) && (shown.MayBeRemote || !IPAddress.IsLoopback(shown.Address)))
-        {
-            refusal ??= $"the user {user} can log in from this machine only (security.loopbackUsers)";
+            throw Refused(user is null ? NoCredentials : "this node has no user guest");
         }
 
-        if (refusal is not null)
+        if (reach == Reach.ThisMachine && !shown.IsFromThisMachine)
         {
-            throw Refused(refusal);
+            throw Refused(WhyOnlyHere(user ?? User.Guest, shown));
         }
     }
 
-    private void RequireCredentials(in Credentials shown)
+    private string WhyOnlyHere(string user, in Credentials shown)
     {
-        if (shown.Secret is null && !AllowsAnonymous)
+        if (IPAddress.IsLoopback(shown.Address))
         {
-            throw Refused(options.Guest != GuestAccess.Loopback ? NoCredentials
-                : $"{NoCredentials}, which this node demands because an administrator has or had a password");
+            return $"the user {user} must address this node as localhost or by its IP address, and not through a proxy";
         }
+
+        string refusal = $"the user {user} can log in from this machine only";
+        if (options.Policy.LoopbackUsers.Contains(user))
+        {
+            return $"{refusal} (security.loopbackUsers)";
+        }
+
+        return options.Policy.HasBuiltInGuest ? refusal : $"{refusal}; use another user, or set RAFTMQ_SECURITY_GUEST=stored";
     }
 
-    /// <summary>Verifies guest/guest, which is also what a client without credentials gets.</summary>
+    /// <summary>Verifies guest:guest, which also stands for a client without credentials.</summary>
     private async ValueTask<Login> VerifyGuestAsync(Credentials shown, CancellationToken cancellation)
     {
-        RequireCredentials(shown);
-        RequireAllowedHere(User.Guest, shown);
+        string? user = shown.IsEmpty ? null : User.Guest;
+        RequireAllowedHere(user, shown);
 
-        // A node that has just started may not know yet that the built-in guest was replaced, or that an administrator exists.
-        if (!shown.NeedsNoLeader && !(accounts.Latest.HasHadGuest ? accounts.IsRecent : accounts.WasEverRecent))
+        // A node that has just started may not know yet that the built-in guest was replaced.
+        if (!shown.NeedsNoLeader && !(HasBuiltInGuest() ? accounts.WasEverRecent : accounts.IsRecent))
         {
             await accounts.ReadAsync(cancellation);
-            RequireCredentials(shown);
         }
 
-        if (accounts.Latest is var known && !known.HasHadGuest)
+        if (HasBuiltInGuest())
         {
             return Login.Guest;
         }
 
+        Login login = await VerifyStoredGuestAsync(shown, cancellation);
+        RequireAllowedHere(user, shown, gotKnownPasswordLater: login.PasswordVersion != FirstPasswordVersion);
+        return login;
+
+        bool HasBuiltInGuest() => options.Policy.HasBuiltInGuest && !accounts.Latest.HasHadGuest;
+    }
+
+    private async ValueTask<Login> VerifyStoredGuestAsync(Credentials shown, CancellationToken cancellation)
+    {
+        if (!shown.IsEmpty)
+        {
+            return await VerifyPasswordAsync(shown, User.Guest, User.Guest, cancellation);
+        }
+
         // A request without credentials is no guess. It must not count as a failure, which would lock the guest out.
-        return known.FindUser(User.Guest) is { } user && await passwords.HasGuestPasswordAsync(user)
+        return accounts.Latest.FindUser(User.Guest) is { } user && await passwords.HasGuestPasswordAsync(user)
             ? new Login(user.Name, LoginMethod.Password) { PasswordVersion = user.PasswordVersion }
-            : shown.Secret is null ? throw Refused(NoCredentials)
-            : await VerifyPasswordAsync(shown, User.Guest, User.Guest, cancellation);
+            : throw Refused(NoCredentials);
     }
 
     private async ValueTask<Login> VerifyPasswordAsync(

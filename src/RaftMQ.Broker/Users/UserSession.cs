@@ -6,10 +6,10 @@ namespace RaftMQ.Broker.Users;
 /// <summary>The users, their permissions and their tokens, as one client may use them.</summary>
 public sealed class UserSession(BrokerSession session)
 {
-    private AdminGuard Guard => session.Broker.Options.Guest switch
+    private AdminGuard Guard => session.Broker.Options.Policy switch
     {
-        GuestAccess.Loopback or GuestAccess.Anywhere => AdminGuard.StoredOrGuest,
-        GuestAccess.Off => AdminGuard.StoredExceptGuest,
+        { Guest: Reach.Nowhere } => AdminGuard.StoredExceptGuest,
+        { HasBuiltInGuest: true } => AdminGuard.StoredOrGuest,
         _ => AdminGuard.Stored,
     };
 
@@ -283,8 +283,16 @@ public sealed class UserSession(BrokerSession session)
         string? hash = changes.Password ?? changes.PasswordHash;
         bool isSame = hash is null || hash == former?.PasswordHash
             || (ImportedHash.ParseAny(hash) is { } weak && await Passwords.ReplacesAsync(stored, weak, session.Aborted));
-        return isSame ? null : hash;
+        return isSame || await KeepsKnownPasswordAsync(former, hash!) ? null : hash;
     }
+
+    /// <summary>
+    /// Whether the guest gets another hash of the password guest. That must be no change, because only its first password is open
+    /// to other machines (<see cref="AccessPolicy.ReachOf"/>).
+    /// </summary>
+    private async Task<bool> KeepsKnownPasswordAsync(User? former, string hash) => former is { Name: User.Guest }
+        && await session.Broker.Passwords.HasGuestPasswordAsync(former)
+        && await session.Broker.Passwords.HasGuestPasswordAsync(former with { PasswordHash = hash });
 
     private async Task<OperationResult> ChangeAccountsAsync<T>(T operation, string user)
         where T : IOperation

@@ -200,8 +200,8 @@ internal sealed record FirstLogin(string User, AuthenticationHeaderValue Authori
     {
         bool isBitnami = DefaultValue.OfVariable(DefaultValue.BitnamiPassword, CommandVariables.Read) is not null;
         (string name, string password) = DefaultValue.LoginOf(
-            Find("RABBITMQ_DEFAULT_USER", isBitnami ? DefaultValue.BitnamiUser : null),
-            Find("RABBITMQ_DEFAULT_PASS", DefaultValue.BitnamiPassword));
+            Find(DefaultValue.UserVariable, isBitnami ? DefaultValue.BitnamiUser : null),
+            Find(DefaultValue.PasswordVariable, DefaultValue.BitnamiPassword));
         string? host = Find("RABBITMQ_DEFAULT_VHOST", DefaultValue.BitnamiVirtualHost)?.Text;
         return new(name, ClientCredentials.Basic(name, password), host);
     }

@@ -92,9 +92,6 @@ internal sealed class ChildProcess : IDisposable
         {
             variables["RABBITMQ_DEFAULT_USER"] = user.Name;
             variables["RABBITMQ_DEFAULT_PASS"] = user.Password;
-
-            // The supervisor and the commands send no credentials.
-            variables[Setting.VariableOf("security.guest")] = "loopback";
         }
 
         return variables;

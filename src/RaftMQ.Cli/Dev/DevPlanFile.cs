@@ -70,7 +70,13 @@ internal static class DevPlanFile
 /// </summary>
 internal sealed record DevNodeFile(
     int NodeId, string DataFolder, string AmqpListen, string ManagementListen, string MqttListen, string WebMqttListen,
-    string? Join, DevMember[] Members);
+    string? Join, DevMember[] Members)
+{
+    public DevSecurity Security { get; } = new(Guest: "loopback", Anonymous: true);
+}
+
+/// <summary>The supervisor and the examples in the manual send no credentials, even if variables name a first user.</summary>
+internal sealed record DevSecurity(string Guest, bool Anonymous);
 
 internal sealed record DevMember(int Node, string Client, string Peer);
 

@@ -3,7 +3,7 @@ using RaftMQ.Server.Configuration.RabbitMq;
 namespace RaftMQ.Cli.Image;
 
 /// <summary>
-/// <c>rabbitmq-plugins</c>. RaftMQ has no plugins: a feature is either built in or missing. Only the ports for MQTT depend on the
+/// <c>rabbitmq-plugins</c>. RaftMQ has no plugins: a feature is either built in or missing. Only ports and logins depend on the
 /// file <c>enabled_plugins</c>, which a node reads at its start.
 /// </summary>
 internal static class Plugins
@@ -11,19 +11,19 @@ internal static class Plugins
     /// <summary>The plugins whose feature is built in, each with what its user must know.</summary>
     private static readonly Dictionary<string, string> BuiltIn = new()
     {
-        ["rabbitmq_management"] = "the API is at /api, and the console at /console",
+        [EnabledPlugins.Management] = "if it is enabled, /api and /console open on ports 15672 and 8080 at the next start",
         ["rabbitmq_management_agent"] = "every node serves the management API",
         ["rabbitmq_web_dispatch"] = "every node serves HTTP",
-        ["rabbitmq_prometheus"] = "the metrics are at /metrics of port 15692; with TLS, RAFTMQ_METRICS_LISTEN opens that port",
+        [EnabledPlugins.Prometheus] = "if it is enabled, port 15692 opens at the next start; with TLS, set RAFTMQ_METRICS_LISTEN",
         ["rabbitmq_delayed_message_exchange"] = "declare an exchange of the type x-delayed-message",
         ["rabbitmq_consistent_hash_exchange"] = "declare an exchange of the type x-consistent-hash",
         ["rabbitmq_amqp1_0"] = "clients of AMQP 1.0 use the usual AMQP port",
-        ["rabbitmq_auth_mechanism_ssl"] = "EXTERNAL works on a port with TLS",
-        [RabbitMqKeys.MqttPlugin] = "if it is enabled, port 1883 opens at the next start of the node",
-        [RabbitMqKeys.WebMqttPlugin] = "if it is enabled, ports 15675 and 1883 open at the next start of the node",
+        [EnabledPlugins.External] = "if it is enabled, and auth_mechanisms names EXTERNAL, a certificate logs in over AMQP",
+        [EnabledPlugins.Mqtt] = "if it is enabled, port 1883 opens at the next start of the node",
+        [EnabledPlugins.WebMqtt] = "if it is enabled, ports 15675 and 1883 open at the next start of the node",
     };
 
-    private static readonly string[] Switchable = [RabbitMqKeys.MqttPlugin, RabbitMqKeys.WebMqttPlugin];
+    private static readonly string[] Switchable = EnabledPlugins.Switchable;
 
     /// <param name="variable">Returns an environment variable, or null.</param>
     /// <exception cref="CommandFailedException">
@@ -35,7 +35,7 @@ internal static class Plugins
             "--offline", "--online", "--enabled", "--implicitly-enabled", "--minimal", "-e", "-E", "-m", "-v");
         string[] names = call.Arguments;
         string[] missing = [.. names.Except(BuiltIn.Keys)];
-        string file = variable(RabbitMqKeys.PluginsVariable) is { Length: > 0 } named ? named : "/etc/rabbitmq/enabled_plugins";
+        string file = variable(EnabledPlugins.FileVariable) is { Length: > 0 } named ? named : "/etc/rabbitmq/enabled_plugins";
         string text = call.Command switch
         {
             "list" => Describe(
@@ -59,34 +59,45 @@ internal static class Plugins
         return text;
     }
 
-    /// <summary>Applies a command to the plugins for MQTT in the file. All other names in the file stay.</summary>
+    /// <summary>Applies a command to the switchable plugins in the file. All other names in the file stay.</summary>
     private static void Switch(string command, string[] names, string file)
     {
         try
         {
-            string[] old = RabbitMqKeys.ReadPlugins(file);
-            string[] enabled = old.Contains(RabbitMqKeys.WebMqttPlugin) ? Switchable : old;
+            EnabledPlugins old = EnabledPlugins.Read(file);
+            string[] disabled = [.. names.Where(name => !old.Has(name))];
             string[] changed = command switch
             {
-                "enable" => [.. old.Union(names)],
-                "set" => [.. old.Except(Switchable), .. names],
-
-                // The plugin for WebSocket needs the other plugin, so both names disable it.
-                "disable" => [.. old.Except([.. names, RabbitMqKeys.WebMqttPlugin])],
-                _ => names.All(enabled.Contains) ? old
-                    : throw ToolCall.Wrong($"{file} does not enable {Plural.List([.. names.Except(enabled)], "or")}"),
+                "enable" => [.. old.Names.Union(names)],
+                "set" => [.. old.Names.Where(name => !EnablesAny(name, Switchable)), .. names],
+                "disable" => [.. old.Names.Where(name => !EnablesAny(name, names))],
+                _ when disabled.Length > 0 => throw ToolCall.Wrong($"{file} does not enable {Plural.List(disabled, "or")}"),
+                _ => [.. old.Names],
             };
-            if (!changed.SequenceEqual(old))
+            if (!changed.SequenceEqual(old.Names))
             {
-                File.WriteAllText(file, $"[{string.Join(',', changed)}].\n");
+                Write(file, $"[{string.Join(',', changed)}].\n");
             }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ConfigurationException)
         {
             throw ToolCall.Wrong(
-                $"{file} cannot be changed ({failure.Message}); set RAFTMQ_MQTT_LISTEN or RAFTMQ_WEB_MQTT_LISTEN instead");
+                $"{file} cannot be changed ({failure.Message}); name the plugins in RABBITMQ_ENABLED_PLUGINS instead");
         }
     }
+
+    /// <summary>Root often runs this command, and the node reads the file as another user. Our umask would forbid that.</summary>
+    private static void Write(string file, string text)
+    {
+        bool isNew = !File.Exists(file);
+        File.WriteAllText(file, text);
+        if (isNew && !OperatingSystem.IsWindows())
+        {
+            File.SetUnixFileMode(file, File.GetUnixFileMode(file) | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+        }
+    }
+
+    private static bool EnablesAny(string name, string[] plugins) => plugins.Any(plugin => EnabledPlugins.Enables(name, plugin));
 
     private static string Describe(IEnumerable<string> names) =>
         string.Join('\n', names.Select(name => $"{name} is built in: {BuiltIn[name]}"));

@@ -104,7 +104,7 @@ internal static class ClassroomCommand
             RemoveDataAtStop = true,
 
             // The assignment has no users, so the guest may log in from any address.
-            Access = new AccessOptions { Guest = GuestAccess.Anywhere },
+            Access = new AccessOptions { Policy = new() { Guest = Reach.Anywhere, AllowsAnonymous = true } },
         };
     }
 

@@ -11,7 +11,7 @@ namespace RaftMQ.Cli.Serve;
 /// <see cref="ConfigurationWatch"/> both use it.
 /// </summary>
 /// <param name="load">Reads the file, the variables and the options.</param>
-internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsecure, bool isSupervised)
+internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsecure)
 {
     /// <summary>The hash of the definitions that were last found to be good. Their check costs a copy of the state.</summary>
     private string? _goodDefinitions;
@@ -29,7 +29,6 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
         return configuration with
         {
             AllowInsecure = configuration.AllowInsecure == true || allowsInsecure,
-            Access = configuration.Access with { DemandsCredentials = !isSupervised },
             Http = OpenFileLimit.LimitConnections(configuration.Http, openFiles, logger, configuration.ShareOfSockets, ofMetrics),
             MaxClientSockets = OpenFileLimit.RoomOf(openFiles - ofMetrics - OpenFileLimit.OfLargeDataFolder(openFiles)),
         };
@@ -39,11 +38,11 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
     public Task CheckRunningAsync(MessageBroker? running, CancellationToken cancellation) =>
         running is null ? Task.CompletedTask : CheckAsync(running, cancellation);
 
-    /// <returns>The warnings that the start would log.</returns>
+    /// <returns>The plan of the node, and the warnings that the start would log.</returns>
     /// <param name="running">The broker of this process. Without one, a new broker in memory gets the definitions.</param>
     /// <exception cref="CommandFailedException">A start would fail, would wait, or would not find the node's data.</exception>
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
-    public async Task<IEnumerable<string>> CheckAsync(MessageBroker? running, CancellationToken cancellation)
+    public async Task<(NodePlan Plan, string[] Warnings)> CheckAsync(MessageBroker? running, CancellationToken cancellation)
     {
         LoadedConfiguration loaded = load();
         ServeConfiguration configuration = Complete(loaded.Configuration, NullLogger.Instance);
@@ -90,7 +89,7 @@ internal sealed class NodeStart(Func<LoadedConfiguration> load, bool allowsInsec
 
         await CheckDefinitionsAsync(plan, running, hasData, cancellation);
         string[] ofFolder = hasData ? [] : [$"{plan.DataFolder} has no data of a node, so this would be a new node"];
-        return [.. loaded.Warnings, .. plan.ListenWarnings, .. ofFolder];
+        return (plan, [.. loaded.Warnings, .. plan.ListenWarnings, .. ofFolder]);
     }
 
     /// <summary>The port of the node's own address among the members. Behind a port mapping, it listens on another.</summary>

@@ -35,7 +35,7 @@ internal static partial class ServeCommand
         };
         var check = new Option<bool>("--check")
         {
-            Description = "Only check that the node would start with these settings. The node may be running meanwhile.",
+            Description = "Only check that the node would start, and show who could get in. The node may be running meanwhile.",
         };
         Option<LogFormat> logFormat = SharedOptions.LogFormat();
         Option<LogLevel?> logLevel = SharedOptions.LogLevel();
@@ -56,7 +56,7 @@ internal static partial class ServeCommand
             var start = new NodeStart(
                 () => ServeConfigurationLoader.Load(
                     file, EnvironmentOverrides.OfProcess(), arguments.GetValue(join), arguments.GetValue(tlsFolder)),
-                arguments.GetValue(allowInsecure), arguments.GetValue(supervised));
+                arguments.GetValue(allowInsecure));
             return arguments.GetValue(check) ? CheckAsync(start, cancellation) : RunAsync(
                 start, isWatched: file is null || CanBeReadAgain(file), arguments.GetValue(logFormat),
                 arguments.GetValue(logLevel), arguments.GetValue(supervised), arguments.GetValue(reference) ? UseDevPages : null);
@@ -73,10 +73,13 @@ internal static partial class ServeCommand
     {
         try
         {
-            foreach (string warning in await start.CheckAsync(running: null, cancellation))
+            (NodePlan plan, string[] warnings) = await start.CheckAsync(running: null, cancellation);
+            foreach (string warning in warnings)
             {
                 await CommandConsole.Error.WriteLineAsync($"warning: {warning}", cancellation);
             }
+
+            await CommandConsole.Out.WriteLineAsync(string.Join(Environment.NewLine, AccessReport.Of(plan)), cancellation);
         }
         catch (Exception refused) when (
             refused is StorageRefusedException or StorageDamagedException or UnauthorizedAccessException or IOException)
@@ -133,6 +136,11 @@ internal static partial class ServeCommand
                 UsePages = usePages,
                 Watch = watch,
             };
+            foreach (string line in start.InForce is null ? AccessReport.Of(plan) : [])
+            {
+                LogAccess(logger, line);
+            }
+
             start.InForce = plan;
             await (joining?.RunAsync(plan, logs) ?? NodeProcess.RunAsync(plan, logs, stop));
         }
@@ -170,6 +178,9 @@ internal static partial class ServeCommand
     }
 
     private static NodeId Number(MemberAddresses member) => new((uint)member.Id);
+
+    [LoggerMessage(Level = LogLevel.Information, EventName = "Access", Message = "{Text}")]
+    private static partial void LogAccess(ILogger logger, string text);
 
     [LoggerMessage(Level = LogLevel.Warning, EventName = "OddConfiguration", Message = "{Text}")]
     private static partial void LogWarning(ILogger logger, string text);

@@ -19,7 +19,8 @@ internal static class CourseEndpoints
         api.MapPut("/message", PutMessageAsync).Requires(Requirement.UsesVirtualHost)
             .WithMetadata(JsonBody.MetadataOf<CourseMessageRequest>()).Produces<CourseSuccessResponse>();
         api.MapGet("/message/{topic}", PopMessageAsync).Requires(Requirement.UsesVirtualHost).Produces<CourseMessageResponse>();
-        api.MapGet("/status", GetStatus).AndHead().Requires(Requirement.User with { NeedsNoLeader = true })
+        api.MapGet("/status", GetStatus).AndHead()
+            .Requires(Requirement.User with { NeedsNoLeader = true, IsLocalProbe = true })
             .Produces<CourseStatusResponse>();
     }
 

@@ -19,6 +19,13 @@ internal static class AccessMiddleware
             throw new ProblemException(new Problem(Reason.Standby));
         }
 
+        if (requirement.IsLocalProbe && service.Access.Options.Policy.Guest != Reach.Nowhere
+            && ReadCredentials(context, requirement) is { IsEmpty: true, IsFromThisMachine: true })
+        {
+            await next(context);
+            return;
+        }
+
         // A request on the metrics port has its session already.
         BrokerSession session =
             request.Session ??= await service.Access.LogInAsync(ReadCredentials(context, requirement), request);

@@ -40,6 +40,11 @@ internal sealed record Requirement(UserRole? Role)
     /// <summary>Whether the login must work while the cluster has no leader (<see cref="Credentials.NeedsNoLeader"/>).</summary>
     public bool NeedsNoLeader { get; init; }
 
+    /// <summary>
+    /// Whether scripts on the node's machine may ask without credentials, unless the guest is off. The route then has no user.
+    /// </summary>
+    public bool IsLocalProbe { get; init; }
+
     /// <summary>Whether a standby serves the route. It serves all routes that need no leader, which report its status.</summary>
     public bool IsServedByStandby { get => field || NeedsNoLeader; init; }
 }

@@ -137,7 +137,7 @@ internal sealed class Handshake(MqttConnection connection, ConnectPacket connect
                 "a web page from another site must send the password or the token of a user other than guest");
         }
 
-        if (credentials is { Secret: null, Certificate: null } && connection.Options.AnonymousLogin is { } anonymous)
+        if (credentials.IsEmpty && connection.Handler.Broker.Options.Policy.AnonymousDevice is { } anonymous)
         {
             credentials = credentials with { User = anonymous.UserName, Secret = anonymous.Password };
         }

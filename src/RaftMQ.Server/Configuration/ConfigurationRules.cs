@@ -68,6 +68,7 @@ internal static class ConfigurationRules
         bool hasTls = configuration.TlsFolder is not null;
         const string Needs = "it needs tls.folder; set that, or remove this key";
         Require(hasTls || configuration.TlsPublicFolder is null, "tls.publicFolder", Needs);
+        Require(hasTls || configuration.Logins.AmqpExternal != true, LoginSettings.ExternalKey, Needs);
         foreach (ListenerKind kind in ListenerKind.Optional.Where(kind => kind.IsPlain))
         {
             Require(hasTls || !configuration.Listeners.ContainsKey(kind), kind.Key, Needs);

@@ -3,16 +3,20 @@ namespace RaftMQ.Server.Configuration;
 /// <summary>The keys of the configuration that concern logins.</summary>
 internal static class LoginSettings
 {
+    public const string GuestKey = "security.guest";
+    public const string AnonymousKey = "security.anonymous";
+    public const string ExternalKey = "security.amqpExternal";
+
+    private const string LoopbackUsersKey = "security.loopbackUsers";
     private const int MaxValue = 1_000_000;
     private const int MaxGroups = 100;
 
     public static IEnumerable<Setting> All { get; } =
     [
-        new TextSetting("security.guest", (c, v) => c with { Guest = GuestOf(v) }),
-        new TextSetting("security.loopbackUsers", (c, v) => c with
-        {
-            LoopbackUsers = v == Settings.Off ? [] : NotEmpty(v).Split(',', StringSplitOptions.TrimEntries),
-        }),
+        new TextSetting(GuestKey, (c, v) => c with { Logins = c.Logins with { Guest = GuestOf(v) } }),
+        new SwitchSetting(AnonymousKey, (c, v) => c with { Logins = c.Logins with { Anonymous = v } }),
+        new TextSetting(LoopbackUsersKey, (c, v) => c with { Logins = WithLoopbackUsers(c.Logins, v) }),
+        new SwitchSetting(ExternalKey, (c, v) => c with { Logins = c.Logins with { AmqpExternal = v } }),
         Limit("maxFailedLogins", a => a.MaxFailedLogins, (a, v) => a with { MaxFailedLogins = v }),
         Limit("maxFailedLoginsPerAddress", a => a.MaxFailedLoginsPerAddress, (a, v) => a with { MaxFailedLoginsPerAddress = v }),
         Limit("maxFailedLoginsPerUser", a => a.MaxFailedLoginsPerUser, (a, v) => a with { MaxFailedLoginsPerUser = v }),
@@ -27,6 +31,10 @@ internal static class LoginSettings
 
     private static NumberSetting Limit(string name, Func<AccessOptions, long> get, Func<AccessOptions, int, AccessOptions> put) =>
         new("security." + name, 1, MaxValue, c => get(c.Access), (c, v) => c with { Access = put(c.Access, (int)v) });
+
+    private static LoginChoices WithLoopbackUsers(LoginChoices logins, string text) => text == Settings.Off
+        ? logins with { LoopbackUsers = [], OpenGuestLine = LoopbackUsersKey }
+        : logins with { LoopbackUsers = NotEmpty(text).Split(',', StringSplitOptions.TrimEntries), OpenGuestLine = null };
 
     private static GuestAccess GuestOf(string text) => text switch
     {

@@ -30,6 +30,15 @@ internal abstract record NodeSettings
     /// <summary>Who may log in besides the stored users, the limits of logins, and the first user.</summary>
     public AccessOptions Access { get; init; } = new();
 
+    /// <summary>
+    /// The protocols in which a client certificate logs in a user. Over AMQP, some libraries prefer an offered certificate to the
+    /// password that their program has given. So AMQP is not among them by default, as in RabbitMQ.
+    /// </summary>
+    public ImmutableHashSet<Protocol> CertificateLogins { get; init; } = [Protocol.Http, Protocol.Mqtt, Protocol.WebMqtt];
+
+    /// <summary>Whether the other protocols refuse an invalid client certificate, too. Otherwise they ignore it.</summary>
+    public bool VerifiesAllCertificates { get; init; }
+
     /// <summary>The names of RabbitMQ's variables and keys that describe the first user and the first virtual host.</summary>
     public IReadOnlyList<string> FirstAccountSources { get; init; } = [];
 

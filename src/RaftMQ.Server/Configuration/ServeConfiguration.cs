@@ -61,17 +61,14 @@ internal sealed record ServeConfiguration : NodeSettings
     /// </summary>
     public bool? AllowInsecure { get; init; }
 
-    /// <summary>The addresses from which the guest may log in; null for the default.</summary>
-    public GuestAccess? Guest { get; init; }
-
-    /// <summary>The users that may log in only from this machine; null for the default.</summary>
-    public IReadOnlyList<string>? LoopbackUsers { get; init; }
+    /// <summary>The lines about logins. <see cref="LoginChoices.ToPolicy"/> decides what follows from them.</summary>
+    public LoginChoices Logins { get; init; } = new();
 
     /// <summary>Null unless the configuration sets it; see <see cref="AccessOptions.DefaultQueueType"/>.</summary>
     public QueueType? DefaultQueueType { get; init; }
 
     /// <summary>Whether the node creates guest/guest in a new cluster, unless variables or definitions name a user.</summary>
-    public bool CreatesGuest => IsContainer && TlsFolder is null && Guest is null or GuestAccess.Stored;
+    public bool CreatesGuest => IsContainer && TlsFolder is null && Logins.Guest is null or GuestAccess.Stored;
 
     /// <summary>
     /// The node options that come directly from keys of the configuration. <see cref="ToNodeOptions"/> adds the others.

@@ -13,12 +13,12 @@ internal static class ServeDefaults
     /// <summary>All IPv4 and IPv6 addresses. A machine without IPv6 listens on its IPv4 addresses.</summary>
     public const string AllAddresses = "::";
 
+    public const string Loopback = "127.0.0.1";
+
     /// <summary>The data folder of a node outside a container, relative to the current folder.</summary>
     private const string DataFolder = "raftmq-data";
 
     private const int ManagementTlsPort = 15671;
-
-    private const string Loopback = "127.0.0.1";
 
     /// <summary>RabbitMQ's port for a protocol.</summary>
     public static int UsualPort(ListenerKind kind, bool hasTls) =>
@@ -78,35 +78,17 @@ internal static class ServeDefaults
         configuration.SetsMaxConnections || !configuration.ServesDevices ? configuration
         : configuration with { Http = configuration.Http with { MaxConnections = MemoryShares.ConnectionsWithDevices } };
 
-    /// <summary>Decides who may log in as guest, and from where.</summary>
-    private static ServeConfiguration WithLogins(ServeConfiguration configuration)
+    private static ServeConfiguration WithLogins(ServeConfiguration configuration) => configuration with
     {
-        // With TLS the guest is off, because a proxy on the same machine would make every client a guest.
-        AccessOptions access = configuration.Access;
-        bool replacesBuiltIn = configuration is { Guest: null, TlsFolder: null, IsContainer: false, Access.FirstUser: not null };
-        if (replacesBuiltIn)
+        Access = configuration.Access with
         {
-            // Keep the low limits of failed logins. The higher defaults of a stored guest are meant for containers.
-            access = access with
-            {
-                MaxFailedLogins = access.MaxFailedLogins,
-                MaxFailedLoginsPerAddress = access.MaxFailedLoginsPerAddress,
-                MaxFailedLoginsPerUser = access.MaxFailedLoginsPerUser,
-            };
-        }
-
-        GuestAccess usual = configuration.TlsFolder is not null ? GuestAccess.Off
-            : configuration.IsContainer || replacesBuiltIn ? GuestAccess.Stored : GuestAccess.Loopback;
-        return configuration with
-        {
-            Access = access with
-            {
-                Guest = configuration.Guest ?? usual,
-                DefaultQueueType = configuration.DefaultQueueType ?? QueueType.Classic,
-                LoopbackUsers = configuration.LoopbackUsers ?? (replacesBuiltIn ? [Login.Guest.User] : []),
-            },
-        };
-    }
+            Policy = configuration.Logins.ToPolicy(configuration),
+            ClientsShareAddress = configuration is { IsContainer: true, TlsFolder: null },
+            DefaultQueueType = configuration.DefaultQueueType ?? QueueType.Classic,
+        },
+        CertificateLogins = configuration.Logins.AmqpExternal == true ? configuration.CertificateLogins.Add(Protocol.Amqp)
+            : configuration.CertificateLogins,
+    };
 
     private static ServeConfiguration InContainer(ServeConfiguration configuration, bool isAlone)
     {

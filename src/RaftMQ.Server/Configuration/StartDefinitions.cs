@@ -33,6 +33,9 @@ internal sealed record StartDefinitions
     /// </summary>
     public bool MayNameUsers { get; private init; }
 
+    /// <summary>Whether the guest is the only user in the files; set by <see cref="Find"/>.</summary>
+    public bool NamesOnlyGuest { get; private init; }
+
     /// <exception cref="CommandFailedException">The file cannot be read.</exception>
     public static byte[] Read(string file)
     {
@@ -65,9 +68,8 @@ internal sealed record StartDefinitions
                 + (isMissing ? "; Docker creates such a folder if the mounted file is missing on the host" : ""));
         }
 
-        // Count instead of Any, so that every unreadable file is reported before the node starts.
-        int filesWithUsers = files.Count(file => HasUsers(Read(file)));
-        return this with { Files = files, MayNameUsers = isMissing || filesWithUsers > 0 };
+        string?[] users = [.. files.SelectMany(file => UsersIn(Read(file))).Distinct()];
+        return this with { Files = files, MayNameUsers = isMissing || users.Length > 0, NamesOnlyGuest = users is [User.Guest] };
     }
 
     private static string[] FilesIn(string folder, ICollection<string> warnings)
@@ -90,28 +92,30 @@ internal sealed record StartDefinitions
         }
     }
 
-    private static bool HasUsers(ReadOnlySpan<byte> json)
+    /// <returns>The names of the users, with null for a name that cannot be read.</returns>
+    private static string?[] UsersIn(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(
             json, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
+        List<string?> names = [];
         try
         {
             while (reader.Read())
             {
                 if (reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 } && reader.ValueTextEquals("users"u8)
-                    && reader.Read() && reader.TokenType == JsonTokenType.StartArray
-                    && reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+                    && reader.Read() && reader.TokenType == JsonTokenType.StartArray)
                 {
-                    return true;
+                    names.AddRange(JsonElement.ParseValue(ref reader).EnumerateArray()
+                        .Select(user => user.TryGetProperty("name", out JsonElement name) ? name.GetString() : null));
                 }
             }
 
-            return false;
+            return [.. names];
         }
         catch (Exception damaged) when (damaged is JsonException or InvalidOperationException)
         {
             // The import refuses this file and explains why. The corrected file may have users.
-            return true;
+            return [null];
         }
     }
 

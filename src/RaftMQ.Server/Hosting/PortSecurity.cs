@@ -6,7 +6,7 @@ internal sealed class PortSecurity(NodePlan plan, ClientErrors errors)
     private readonly ConnectionGate _gate = new() { MaxPerAddress = plan.MaxConnectionsPerAddress };
 
     /// <summary>The TLS setup of the client ports; null if all ports use clear text.</summary>
-    public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, errors);
+    public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, plan, errors);
 
     public Backpressure? Backpressure { get; init; }
 

@@ -6,10 +6,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace RaftMQ.Server.Security;
 
 /// <summary>
-/// TLS on the ports for clients. A client needs no certificate. If a client shows a certificate, the certificate must be valid,
-/// and the connection gets the feature <see cref="CertificateLogin"/>.
+/// TLS on the ports for clients. A client needs no certificate. In the protocols of <see cref="NodeSettings.CertificateLogins"/>,
+/// a certificate must be valid, and gives the connection the feature <see cref="CertificateLogin"/> if it has a name.
 /// </summary>
-internal sealed class ClientTls(NodeCertificates certificates, ClientErrors errors)
+internal sealed class ClientTls(NodeCertificates certificates, NodeSettings settings, ClientErrors errors)
 {
     /// <summary>The first byte of an MQTT connection.</summary>
     private const byte MqttConnect = 0x10;
@@ -148,13 +148,23 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
             // Despite its name, this option only requests a certificate. The callback below also accepts a client without one.
             ClientCertificateRequired = true,
             CertificateChainPolicy = policy,
-            RemoteCertificateValidationCallback = (_, shown, chain, faults) =>
-                shown is null || Accept(LogIn(connection, (X509Certificate2)shown, chain, faults, node.Authorities)),
+            RemoteCertificateValidationCallback =
+                (_, shown, chain, faults) => shown is null || Accept((X509Certificate2)shown, chain, faults),
         };
 
-        bool Accept(string? problem)
+        bool Accept(X509Certificate2 shown, X509Chain? chain, SslPolicyErrors faults)
         {
-            if (problem is not null)
+            (CertificateLogin? login, string? problem) = Check(shown, chain, faults, node.Authorities);
+            bool logsIn = settings.CertificateLogins.Contains(protocol);
+
+            // Nodes join, and operators change the members, over HTTP with the certificate of a node.
+            if (logsIn || (login is { IsNode: true } && protocol == Protocol.Http))
+            {
+                connection.Features.Set(login);
+            }
+
+            bool isRefused = problem is not null && (logsIn || settings.VerifiesAllCertificates);
+            if (isRefused)
             {
                 errors.Record(new(
                     ClientErrorReport.LoginRefused, protocol.Name,
@@ -162,33 +172,35 @@ internal sealed class ClientTls(NodeCertificates certificates, ClientErrors erro
                     Address: $"{connection.RemoteEndPoint}"));
             }
 
-            return problem is null;
+            return !isRefused;
         }
     }
 
-    /// <returns>What is wrong with the certificate; null if it is valid.</returns>
-    private static string? LogIn(
-        ConnectionContext connection, X509Certificate2 shown, X509Chain? chain, SslPolicyErrors faults, TrustedAuthorities own)
+    /// <returns>
+    /// The login that the certificate gives, or what is wrong with it. A valid certificate without a common name gives neither.
+    /// Many issuers write only alternative names, and their clients log in with a password.
+    /// </returns>
+    private static (CertificateLogin? Login, string? Problem) Check(
+        X509Certificate2 shown, X509Chain? chain, SslPolicyErrors faults, TrustedAuthorities own)
     {
         if (faults != SslPolicyErrors.None || chain is null)
         {
-            return TrustedAuthorities.ProblemOf(chain);
+            return (null, TrustedAuthorities.ProblemOf(chain));
         }
 
         if (TrustedAuthorities.NameOf(shown) is not { } name)
         {
-            return "does not have exactly one common name";
+            return (null, null);
         }
 
         bool isNode = name == CertificateLogin.NodeName;
         if (isNode && !own.IsRootOf(chain))
         {
-            return "has the name of a node, but is signed by an authority of tls.publicFolder";
+            return (null, "has the name of a node, but is signed by an authority of tls.publicFolder");
         }
 
         DateTime end = chain.ChainElements.Min(element => element.Certificate.NotAfter.ToUniversalTime());
-        connection.Features.Set(new CertificateLogin(name, isNode, end));
-        return null;
+        return (new CertificateLogin(name, isNode, end), null);
     }
 
     private sealed class HandshakeDone;

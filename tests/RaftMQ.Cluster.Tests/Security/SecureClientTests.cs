@@ -23,7 +23,9 @@ public sealed class SecureClientTests
         string token = (await SendAsync(HttpMethod.Post, "/v1/tokens", """{"user": "shop"}""")).ToJsonString()
             .As<TokenResponse>().Token!;
         var authority = cluster.Certificates.LoadAuthority();
+        (await EchoAsync(3, certificate: authority.Client("shop"))).ShouldBeNull();
         cluster.Nodes.ToList().ForEach(node => cluster.Kill(node.Id));
+        cluster.SetEnvironment("RAFTMQ_SECURITY_AMQP_EXTERNAL", "true");
         cluster.Nodes.ToList().ForEach(node => cluster.Start(node.Id));
         await cluster.LeaderAsync(allMembers: true);
 

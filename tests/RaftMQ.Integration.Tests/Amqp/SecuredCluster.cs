@@ -15,7 +15,8 @@ internal static class SecuredCluster
 
     /// <summary>Starts nodes with a fast password hash.</summary>
     public static Task<TestCluster> StartAsync(int nodes = 1, AccessOptions? access = null) =>
-        TestCluster.StartAsync(nodes, access: (access ?? new AccessOptions()) with { PasswordCost = HashCost.Fast });
+        TestCluster.StartAsync(
+            nodes, access: (access ?? new AccessOptions { Policy = AccessPolicy.ForDevelopment }) with { PasswordCost = HashCost.Fast });
 
     public static async Task DoAsync<T>(this TestCluster cluster, T operation)
         where T : IOperation

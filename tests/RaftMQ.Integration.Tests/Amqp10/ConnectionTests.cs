@@ -132,7 +132,7 @@ public sealed class ConnectionTests : Amqp10Test
         {
             port = plan.Listeners.First(listener => listener.Kind.Protocol == Protocol.Amqp).Address.Port;
             Listener[] secured = [.. plan.Listeners.Select(each => each with { UsesTls = true })];
-            return plan.SecuredBy(certificates) with { Listeners = secured };
+            return plan.SecuredBy(certificates) with { Listeners = secured, CertificateLogins = [Protocol.Amqp] };
         });
         await cluster.AddUserAsync("shop", ".*", ".*", ".*");
         await cluster.AddUserAsync("clerk", ".*", ".*", ".*");

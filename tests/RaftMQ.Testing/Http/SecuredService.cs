@@ -34,7 +34,7 @@ internal sealed class SecuredService : IAsyncDisposable
     {
         var options = new AccessOptions
         {
-            Guest = GuestAccess.Off,
+            Policy = new() { HasBuiltInGuest = false, Guest = Reach.Nowhere },
             AdminPasswordHash = PasswordHash.Of(Password, HashCost.Fast),
             PasswordCost = HashCost.Fast,
         };

@@ -243,7 +243,7 @@ public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
             Clock = NodeClock,
             Replica = plan.Node.Replica with { LeaderWaitMilliseconds = 20_000, RequestTimeoutMilliseconds = 20_000 },
         },
-        Access = new AccessOptions { PasswordCost = HashCost.Fast },
+        Access = plan.Access with { PasswordCost = HashCost.Fast },
         SamplesRates = false,
         UsePages = app => app.Use((HttpContext context, RequestDelegate next) => Intercept(context, next)),
         WrapNode = node => _nodes[plan.Node.Node.Value] = new FaultyNode(node, Clock),

@@ -19,7 +19,11 @@ public abstract class NodeProcessTestBase : IAsyncLifetime
 
     private protected int PeerPort { get; } = FreePorts.Take();
 
-    private protected HttpClient Client => field ??= new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{ClientPort}") };
+    private protected HttpClient Client => field ??= new HttpClient
+    {
+        BaseAddress = new Uri($"http://127.0.0.1:{ClientPort}"),
+        DefaultRequestHeaders = { Authorization = new("Basic", Convert.ToBase64String("guest:guest"u8)) },
+    };
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 

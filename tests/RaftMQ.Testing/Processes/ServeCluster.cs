@@ -68,7 +68,12 @@ public sealed partial class ServeCluster : IDisposable
     public RaftMqProcess Start(int id)
     {
         _processes[id - 1]?.Dispose();
-        return _processes[id - 1] = _machines[id - 1].Start("serve", "--config", ConfigurationOf(id));
+
+        // Most tests send no credentials. This is a variable, because released programs would refuse the key in a file.
+        Machine machine = _machines[id - 1];
+        var variables = new Dictionary<string, string>(machine.Environment);
+        variables.TryAdd("RAFTMQ_SECURITY_ANONYMOUS", "true");
+        return _processes[id - 1] = (machine with { Environment = variables }).Start("serve", "--config", ConfigurationOf(id));
     }
 
     /// <summary>Sets the executable for the next start of a node.</summary>

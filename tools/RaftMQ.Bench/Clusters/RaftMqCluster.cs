@@ -59,6 +59,9 @@ internal sealed class RaftMqCluster : Cluster
             variables["DOTNET_GCHeapHardLimit"] = $"{memoryBytes / 4 * 3:x}";
         }
 
+        // The loads send no credentials. This is a variable, because older programs would refuse the key in a file.
+        variables["RAFTMQ_SECURITY_ANONYMOUS"] = "true";
+
         // A supervised node exits when its standard input closes, so the node never outlives this process.
         return ChildProcess.Start(_server, ["serve", "--supervised"], variables);
     }

@@ -94,7 +94,7 @@ internal sealed class LocalCluster : IAsyncDisposable
                 RedirectStandardError = true,
 
                 // Turn off diagnostics. Otherwise a killed process would leave its debugger pipes in the temporary folder.
-                Environment = { ["DOTNET_EnableDiagnostics"] = "0" },
+                Environment = { ["DOTNET_EnableDiagnostics"] = "0", ["RAFTMQ_SECURITY_ANONYMOUS"] = "true" },
             })!;
             _processes.Add(process);
             process.ErrorDataReceived += (_, line) => Keep(line.Data);

@@ -37,7 +37,7 @@ internal sealed class NodeProcess : ILoggerFactory, ILogger
         Network = world.Scheduler.CreateContext();
         NodeOptions options = world.Plan.OptionsOf(machine.Id, world.Scheduler.Clock);
         Node = new RaftNode(options, machine, this, _ => { });
-        Broker = new MessageBroker(Node, options, new AccessOptions(), this);
+        Broker = new MessageBroker(Node, options, new AccessOptions { Policy = AccessPolicy.ForDevelopment }, this);
         _amqp = Amqp10Handler.AddTo(new AmqpHandler(Broker, world.Plan.Amqp with { Node = (uint)machine.Id }, this));
         _mqtt = new MqttHandler(Broker, world.Plan.Mqtt, this);
         Node.Start(machine.Disk);

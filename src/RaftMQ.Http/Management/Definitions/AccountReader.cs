@@ -87,9 +87,13 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
 
         // A login waits for all strong hashes that were requested before it, so the import requests one at a time.
         bool mayHash = changes.Password is not null || (former is not null && UserRoutes.HasOwnHash(former));
+
+        // The guest comes after the other users, because the image opens a guest that is the first user of its cluster.
+        bool isGuest = item.Name == User.Guest;
         var step = new ImportStep(
             isOwn || isDemoted ? ImportStage.OwnUser : ImportStage.Users, item,
-            session => session.Users.SetAsync(item.Name, changes, onPasswordReplaced: WarnOfPassword), IsAlone: mayHash);
+            session => session.Users.SetAsync(item.Name, changes, onPasswordReplaced: WarnOfPassword),
+            Priority: isGuest ? -1 : 0, IsAlone: mayHash || isGuest);
         if (plan.Set(step) && former is null)
         {
             plan.Limits.AddAccount(item, existing);

@@ -10,6 +10,8 @@ public sealed class TextFile(Stream input, string name) : IDisposable
     /// <summary>The usual limit. The certificates of all public authorities together need a quarter of it.</summary>
     public const int SmallFileCharacters = 1024 * 1024;
 
+    private const int MaxSecretCharacters = 1_023;
+
     /// <summary>
     /// What the decoder makes of invalid bytes. An exception would not tell their line, and a valid file may have the usual
     /// replacement character. Unicode reserves this value for such internal uses.
@@ -51,20 +53,21 @@ public sealed class TextFile(Stream input, string name) : IDisposable
         return text.ToString();
     }
 
-    /// <summary>Reads only the first line of a file. The rest need not be text.</summary>
-    /// <returns>A longer line is cut somewhere after <paramref name="maxCharacters"/>.</returns>
-    /// <exception cref="TextFileException">The file cannot be read, or the line is no text.</exception>
-    public static string ReadFirstLine(string path, int maxCharacters)
+    /// <summary>Reads a password or a passphrase: the first line of a file, without its end. The rest need not be text.</summary>
+    /// <exception cref="TextFileException">The file cannot be read, or the line is empty, too long or no text.</exception>
+    public static string ReadSecret(string path)
     {
         using Stream input = Open(path);
         using var file = new TextFile(input, path);
-        string text = "";
-        while (!text.EndsWith('\n') && text.Length <= maxCharacters && file.ReadPart(endsWithLine: true) is { } part)
+        string line = "";
+        while (!line.EndsWith('\n') && line.Length <= MaxSecretCharacters && file.ReadPart(endsWithLine: true) is { } part)
         {
-            text += part;
+            line += part;
         }
 
-        return text.TrimEnd('\n');
+        line = line.TrimEnd('\n');
+        return line.Length is > 0 and <= MaxSecretCharacters ? line : throw new TextFileException(
+            $"the first line of {path} is {(line.Length == 0 ? "empty" : "too long")}; write the password or passphrase there");
     }
 
     /// <exception cref="TextFileException">The file cannot be opened.</exception>

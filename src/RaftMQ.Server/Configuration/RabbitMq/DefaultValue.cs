@@ -7,6 +7,10 @@ namespace RaftMQ.Server.Configuration.RabbitMq;
 /// <param name="Source">The name of the variable or the key.</param>
 internal sealed record DefaultValue(string Source, string Text)
 {
+    public const string UserVariable = "RABBITMQ_DEFAULT_USER";
+
+    public const string PasswordVariable = "RABBITMQ_DEFAULT_PASS";
+
     public const string BitnamiUser = "RABBITMQ_USERNAME";
 
     public const string BitnamiPassword = "RABBITMQ_PASSWORD";
@@ -15,9 +19,21 @@ internal sealed record DefaultValue(string Source, string Text)
 
     private const string FileSuffix = "_FILE";
 
+    /// <summary>Variables of applications that differ from those of the first user by few letters, but are no slips.</summary>
+    private static readonly string[] Lookalikes =
+        ["RABBITMQ_DEFAULT_HOST", "RABBITMQ_DEFAULT_PATH", "RABBITMQ_DEFAULT_PORT", "RABBITMQ_DEFAULT_URL"];
+
     private bool IsOfBitnami => IsBitnamiPassword(Source);
 
     public static bool IsBitnamiPassword(string variable) => variable is BitnamiPassword or BitnamiPassword + FileSuffix;
+
+    /// <summary>
+    /// Finds a variable that was probably meant to replace guest:guest. Call this if no variable has done so: one may be empty,
+    /// be mistyped, or name a user without a password.
+    /// </summary>
+    public static string? FindSlip(IReadOnlyDictionary<string, string> environment) => environment
+        .Where(each => each.Value != User.Guest && IsAboutLogin(each.Key.ToUpperInvariant()))
+        .Select(each => each.Key).Order(StringComparer.Ordinal).FirstOrDefault();
 
     /// <summary>Reads a variable, or else the file that the variable with <c>_FILE</c> names. Null if neither is set.</summary>
     /// <param name="read">Returns the value of a variable, or null.</param>
@@ -30,7 +46,7 @@ internal sealed record DefaultValue(string Source, string Text)
         }
 
         return read(variable + FileSuffix) is { } file
-            ? new(variable + FileSuffix, RabbitMqKeys.ReadText(file).TrimEnd('\r', '\n'))
+            ? new(variable + FileSuffix, ReadFile(file, variable + FileSuffix))
             : null;
     }
 
@@ -45,4 +61,24 @@ internal sealed record DefaultValue(string Source, string Text)
 
     /// <summary>Leaves out the text, which may be a password.</summary>
     public override string ToString() => Source;
+
+    private static bool IsAboutLogin(string variable)
+    {
+        string[] beginnings = [UserVariable, PasswordVariable, "RABBITMQ_DEFAULT_PW"];
+        return variable is BitnamiUser || IsBitnamiPassword(variable)
+            || beginnings.Any(beginning => variable.StartsWith(beginning, StringComparison.Ordinal))
+            || Spelling.Closest(variable, [.. Lookalikes, UserVariable, PasswordVariable]) is UserVariable or PasswordVariable;
+    }
+
+    private static string ReadFile(string file, string variable)
+    {
+        try
+        {
+            return TextFile.ReadSecret(file);
+        }
+        catch (TextFileException unreadable)
+        {
+            throw new ConfigurationException(variable, unreadable.Message);
+        }
+    }
 }

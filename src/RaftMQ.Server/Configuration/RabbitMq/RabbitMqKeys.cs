@@ -8,26 +8,12 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
 {
     public const string VariablePrefix = "RABBITMQ_";
 
-    public const string MqttPlugin = "rabbitmq_mqtt";
-
-    public const string WebMqttPlugin = "rabbitmq_web_mqtt";
-
-    public const string PluginsVariable = "RABBITMQ_ENABLED_PLUGINS_FILE";
-
     public const string UsualFolder = "etc/rabbitmq";
 
     private const string BitnamiFolder = "opt/bitnami/rabbitmq/etc/rabbitmq";
     private const string BitnamiMountedFolder = "bitnami/rabbitmq/conf";
     private const string BitnamiPrefix = "BITNAMI_";
     private const int MaxFiles = 100;
-
-    /// <summary>The plugins whose main functions are part of RaftMQ.</summary>
-    private static readonly string[] BuiltInPlugins =
-    [
-        "rabbitmq_management", "rabbitmq_management_agent", "rabbitmq_web_dispatch", "rabbitmq_delayed_message_exchange",
-        "rabbitmq_consistent_hash_exchange", "rabbitmq_prometheus", "rabbitmq_amqp1_0", "rabbitmq_auth_mechanism_ssl",
-        MqttPlugin, WebMqttPlugin,
-    ];
 
     /// <summary>The variables of Bitnami's image that stand for a key. A key in a file replaces them.</summary>
     private static readonly (string Variable, string Key)[] BitnamiKeys =
@@ -55,10 +41,12 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     /// <summary>RabbitMQ's folder of configuration, Bitnami's, and the one that Bitnami's users mount.</summary>
     private string[] _folders = [];
 
-    /// <summary>The names in <c>enabled_plugins</c>.</summary>
-    public IReadOnlyList<string> Plugins { get; private set; } = [];
+    public EnabledPlugins Plugins { get; private set; } = new([]);
 
-    public IEnumerable<string> OtherPlugins => Plugins.Except(BuiltInPlugins);
+    public IReadOnlyDictionary<string, string> Variables => environment;
+
+    /// <summary>A file that has no text at all, as a failed template leaves it; null for none.</summary>
+    public string? EmptyFile { get; private set; }
 
     /// <summary>Whether a file should be there, but is not. It may have named the first user.</summary>
     public bool IsFileMissing { get; private set; }
@@ -89,10 +77,6 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
             throw new ConfigurationException("", unreadable.Message);
         }
     }
-
-    /// <summary>Reads a file of the form of <c>enabled_plugins</c>. A missing file names no plugin.</summary>
-    /// <exception cref="ConfigurationException">The file cannot be read.</exception>
-    public static string[] ReadPlugins(string file) => File.Exists(file) ? PluginsIn(ReadText(file)) : [];
 
     /// <summary>The value of a variable. Null if it is empty, which Compose makes of an unset <c>${X}</c>.</summary>
     public string? TakeVariable(string name)
@@ -161,11 +145,14 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     }
 
     /// <summary>The error for a key, or for a group of keys. It names the file and the line.</summary>
-    public ConfigurationException Wrong(string key, string reason)
+    public ConfigurationException Wrong(string key, string reason) => new(PlaceOf(key), reason);
+
+    /// <summary>A key with the file and the line, or the variable, that has set it.</summary>
+    public string PlaceOf(string key)
     {
         string? place = _places.GetValueOrDefault(key)
             ?? _places.FirstOrDefault(each => each.Key.StartsWith(key + ".", StringComparison.Ordinal)).Value;
-        return new ConfigurationException(place is null ? key : $"{place}: {key}", reason);
+        return place is null ? key : $"{place}: {key}";
     }
 
     /// <summary>The keys that continue a key with a dot, for example <c>listeners.tcp.1</c> for <c>listeners.tcp</c>.</summary>
@@ -194,7 +181,7 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         ReadArguments("RABBITMQ_SERVER_ERL_ARGS");
         ReadArguments("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS");
         ReadArguments("RABBITMQ_SERVER_START_ARGS");
-        ReadAllPlugins(PlacesOf(TakeVariable(PluginsVariable), "enabled_plugins"));
+        ReadAllPlugins(PlacesOf(TakeVariable(EnabledPlugins.FileVariable), "enabled_plugins"));
         Array.ForEach(FilesOf("RABBITMQ_CONF_ENV_FILE", "rabbitmq-env.conf", file => [file]), CheckVariablesIn);
     }
 
@@ -224,9 +211,6 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         _ when Mounts.IsIn(named, _folders[1]) => [named, _folders[2] + named[_folders[1].Length..]],
         _ => [named],
     };
-
-    private static string[] PluginsIn(string text) =>
-        [.. Plugin().Matches(text).Select(match => match.Groups[1].Value).Where(name => name.Length > 0)];
 
     /// <summary>The paths that match a pattern with wildcards in its last part, in the order of their names.</summary>
     private static string[] Matching(string pattern)
@@ -292,6 +276,7 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         {
             string text = ++_files <= MaxFiles ? ReadText(file)
                 : throw new ConfigurationException(file, $"RabbitMQ's configuration has more than {MaxFiles} files");
+            EmptyFile ??= string.IsNullOrWhiteSpace(text) ? file : null;
             string[] lines = text.Split('\n', StringSplitOptions.TrimEntries);
 
             // The content decides, because some files with Erlang terms are called rabbitmq.conf.
@@ -399,7 +384,7 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         string key = application switch
         {
             "rabbit" => name,
-            "rabbitmq_management" or "rabbitmq_prometheus" or MqttPlugin or WebMqttPlugin =>
+            EnabledPlugins.Management or EnabledPlugins.Prometheus or EnabledPlugins.Mqtt or EnabledPlugins.WebMqtt =>
                 $"{application["rabbitmq_".Length..]}.{name.Replace("_config", "", StringComparison.Ordinal)}",
             _ => $"{application}.{name}",
         };
@@ -415,7 +400,10 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         "loopback_users" or "default_user_tags" => list.Items.Select(item => ($"{item.Text}", new ErlangTerm("true", []))),
         "default_permissions" when list.Items.Length == RabbitMqSettings.PermissionKinds.Length =>
             RabbitMqSettings.PermissionKinds.Zip(list.Items),
-        _ when list.HasOnlyPairs => list.Pairs.Select(pair => (pair.Key == "local_path" ? "local.path" : pair.Key, pair.Value)),
+
+        // A pair of backends is no key with a value: the first one checks the password, and the second one only the permissions.
+        not "auth_backends" when list.HasOnlyPairs =>
+            list.Pairs.Select(pair => (pair.Key == "local_path" ? "local.path" : pair.Key, pair.Value)),
         _ => list.Items.Select((item, i) => ($"{i + 1}", item)),
     };
 
@@ -443,23 +431,27 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         }
     }
 
-    /// <summary>RabbitMQ's variable replaces the file. Bitnami's variable adds to it.</summary>
+    /// <summary>
+    /// RabbitMQ's variable replaces the file, even if it is empty. A file in Bitnami's folders replaces that of the image, and
+    /// Bitnami's variable adds to it.
+    /// </summary>
     private void ReadAllPlugins(string[] files)
     {
         const string Instead = "RABBITMQ_ENABLED_PLUGINS";
         const string More = "RABBITMQ_PLUGINS";
-        (string Place, string[] Names)[] lists =
+        string file = files.LastOrDefault(Path.Exists, files[0]);
+        (string Place, EnabledPlugins Plugins)[] lists =
         [
-            .. TakeVariable(Instead) is { } names ? [(Instead, PluginsIn(names))]
-                : Array.ConvertAll(files, file => (file, ReadPlugins(file))),
-            (More, PluginsIn(TakeVariable(More) ?? "")),
+            environment.ContainsKey(Instead) ? (Instead, EnabledPlugins.Parse(TakeVariable(Instead) ?? ""))
+                : (file, EnabledPlugins.Read(file)),
+            (More, EnabledPlugins.Parse(TakeVariable(More) ?? "")),
         ];
-        foreach ((string place, string[] plugins) in lists)
+        foreach ((string place, EnabledPlugins plugins) in lists)
         {
-            plugins.Except(BuiltInPlugins).ToList().ForEach(name => UnusedSettings.CheckPlugin(name, place));
+            plugins.NotBuiltIn.ToList().ForEach(name => UnusedSettings.CheckPlugin(name, place));
         }
 
-        Plugins = [.. lists.SelectMany(list => list.Names)];
+        Plugins = new([.. lists.SelectMany(list => list.Plugins.Names)]);
     }
 
     /// <summary>Checks <c>rabbitmq-env.conf</c>, a shell script that sets variables, with or without their prefix.</summary>
@@ -491,7 +483,4 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
 
     [GeneratedRegex(@"\$\(([^()\s]+)\)")]
     private static partial Regex Reference();
-
-    [GeneratedRegex(@"[%#].*|(\w+)")]
-    private static partial Regex Plugin();
 }

@@ -1,19 +1,8 @@
 namespace RaftMQ.Server.Configuration.RabbitMq;
 
-// The keys for ports and TLS. A node has one port for each protocol, which uses TLS if the node has certificates. Without
-// certificates, nothing takes the keys for TLS, so they are refused.
+// The keys for ports. A node has one port for each protocol, which uses TLS if the node has certificates.
 internal sealed partial class RabbitMqSettings
 {
-    private static readonly string[] TlsGroups =
-        ["ssl_options", "management.ssl", "management.listener.ssl_opts", "web_mqtt.ssl", "ssl"];
-
-    /// <summary>The options that the TLS folder replaces, or that tune a handshake.</summary>
-    private static readonly string[] ReplacedTlsOptions =
-    [
-        "cacertfile", "certfile", "keyfile", "password", "verify", "depth", "honor_cipher_order", "honor_ecc_order", "log_alert",
-        "log_level", "reuse_sessions", "secure_renegotiate", "client_renegotiation",
-    ];
-
     private static bool IsOpen(ServeConfiguration configuration, ListenerKind kind) =>
         !configuration.Listeners.ContainsKey(kind) && !configuration.ClosedListeners.Contains(kind);
 
@@ -29,20 +18,6 @@ internal sealed partial class RabbitMqSettings
             && ushort.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) && port > 0
                 ? new HostPort(host, port)
                 : throw keys.Wrong(key, "this is neither a port from 1 to 65535 nor an address with a port");
-    }
-
-    private void OverrideTlsKeys()
-    {
-        foreach (string group in TlsGroups)
-        {
-            keys.Override([.. ReplacedTlsOptions.Select(option => $"{group}.{option}")]);
-            if (keys.Below($"{group}.versions").Any(key => keys.Peek(key) == "tlsv1.2"))
-            {
-                keys.Override($"{group}.versions");
-            }
-        }
-
-        TakeIf("ssl_cert_login_from", "common_name");
     }
 
     /// <summary>Takes a key whose value describes what RaftMQ does anyway.</summary>
@@ -221,6 +196,35 @@ internal sealed partial class RabbitMqSettings
         }
 
         return configuration.With(ListenerKind.Management, address);
+    }
+
+    /// <summary>
+    /// Closes the ports that RabbitMQ has only with a plugin. The client port serves the management API, so it counts as such a
+    /// port. It stays on loopback, for the commands in the container.
+    /// </summary>
+    /// <param name="own">RaftMQ's own settings. A port that they name stays, and so does the client address of a member.</param>
+    private ServeConfiguration WithoutPortsOfDisabledPlugins(ServeConfiguration configuration, ServeConfiguration own)
+    {
+        (string Plugin, ListenerKind Port)[] ports =
+            [(EnabledPlugins.Management, ListenerKind.Management), (EnabledPlugins.Prometheus, ListenerKind.Metrics)];
+        foreach ((string plugin, ListenerKind port) in ports)
+        {
+            if (keys.Plugins.Has(plugin) || own.Listeners.ContainsKey(port))
+            {
+                continue;
+            }
+
+            if (configuration.Listeners.TryGetValue(port, out HostPort? named))
+            {
+                warnings.Add($"port {named.Port} stays closed, because enabled_plugins does not name {plugin}");
+            }
+
+            configuration = configuration.Without(port);
+        }
+
+        bool isClientPortNamed = own.Listeners.ContainsKey(ListenerKind.Client) || own.Members.Count > 0;
+        return isClientPortNamed || keys.Plugins.Has(EnabledPlugins.Management) ? configuration
+            : configuration.With(ListenerKind.Client, new HostPort(ServeDefaults.Loopback, ListenerKind.Client.ExamplePort));
     }
 
     /// <summary>The metrics port has neither a login nor TLS, so it stays closed if RabbitMQ's port had one of them.</summary>

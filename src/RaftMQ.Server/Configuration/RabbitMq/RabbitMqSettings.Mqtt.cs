@@ -5,11 +5,8 @@ internal sealed partial class RabbitMqSettings
 {
     private ServeConfiguration WithMqtt(ServeConfiguration configuration)
     {
-        // In RabbitMQ, the plugin for WebSocket also enables the plugin for MQTT.
-        bool hasWebSocket = keys.Plugins.Contains(RabbitMqKeys.WebMqttPlugin);
-        configuration = hasWebSocket ? WithWebMqttPort(configuration) : configuration;
-        configuration = hasWebSocket || keys.Plugins.Contains(RabbitMqKeys.MqttPlugin)
-            ? WithMqttPort(configuration) : configuration;
+        configuration = keys.Plugins.Has(EnabledPlugins.WebMqtt) ? WithWebMqttPort(configuration) : configuration;
+        configuration = keys.Plugins.Has(EnabledPlugins.Mqtt) ? WithMqttPort(configuration) : configuration;
 
         // The keys of a port that stays closed cannot matter.
         if (!configuration.Listeners.Keys.Any(kind => kind.Protocol == Protocol.WebMqtt))
@@ -26,11 +23,6 @@ internal sealed partial class RabbitMqSettings
         // If only an own setting has opened a port, the addresses in the file are still there.
         GroupOf(configuration, Protocol.Mqtt.Listener, "mqtt.listeners");
         GroupOf(configuration, Protocol.WebMqtt.Listener, "web_mqtt");
-        if (configuration.TlsFolder is not null)
-        {
-            TakeIf("mqtt.ssl_cert_login", "true");
-        }
-
         return WithAnonymousLogin(WithSessionExpiry(WithMqttVirtualHost(configuration)));
     }
 
@@ -102,13 +94,13 @@ internal sealed partial class RabbitMqSettings
         keys.Override("mqtt.default_user", "mqtt.default_pass");
         if (isAllowed == false || user == None)
         {
-            return configuration.Guest is not (GuestAccess.Anywhere or GuestAccess.Loopback) ? configuration : throw keys.Wrong(
-                Key, "security.guest lets clients in without a login, but the file forbids that; remove one of the two");
+            return !configuration.Logins.AllowsAnonymous ? configuration : throw keys.Wrong(
+                Key, $"the file forbids anonymous clients, but the node admits them; set {LoginSettings.AnonymousKey}=false");
         }
 
         return isAllowed is null && user is null ? configuration : configuration with
         {
-            Mqtt = configuration.Mqtt with { AnonymousLogin = new(user ?? User.Guest, password ?? User.Guest) },
+            Logins = configuration.Logins with { AnonymousDevice = new(user ?? User.Guest, password ?? User.Guest) },
         };
     }
 }

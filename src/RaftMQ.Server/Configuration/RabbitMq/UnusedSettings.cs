@@ -48,10 +48,13 @@ internal static class UnusedSettings
         // Headers for browsers. The console sends its own, which allow no other site.
         "management.cors*", "management.csp", "management.hsts", "management.headers",
 
+        // A node with certificates obeys these two, so they are left over only without TLS.
+        "*.verify=verify_none", "mqtt.ssl_cert_login=false",
+
         // Values that ask for what RaftMQ does anyway.
-        "*listeners.ssl=none", "ssl_options=none", "*proxy_protocol=false", "*.verify=verify_none",
+        "*listeners.ssl=none", "ssl_options=none", "*proxy_protocol=false",
         "*.fail_if_no_peer_cert=false", "management.disable_basic_auth=false", "management.oauth_enabled=false",
-        "management.restrictions.*=false", "queue_types.*=true", "mqtt.exchange=amq.topic", "mqtt.ssl_cert_login=false",
+        "management.restrictions.*=false", "queue_types.*=true", "mqtt.exchange=amq.topic",
         "mqtt.sparkplug=false", "mqtt.disconnect_on_unauthorized=true", "web_mqtt.ws_path=/ws", "web_mqtt.ws_path=/mqtt",
         "web_mqtt.ws_path=/", "*max_connections=infinity", "rabbitmq_shovel.shovels=none",
     ];
@@ -141,7 +144,7 @@ internal static class UnusedSettings
 
         Warn("variables of RabbitMQ", keys.OtherVariables.Select(variable => variable.Key));
         Warn("keys of RabbitMQ's configuration", keys.OtherKeys.Select(key => key.Key).Concat(keys.OverriddenKeys));
-        Warn("plugins", keys.OtherPlugins);
+        Warn("plugins", keys.Plugins.NotBuiltIn);
 
         void Warn(string what, IEnumerable<string> names)
         {

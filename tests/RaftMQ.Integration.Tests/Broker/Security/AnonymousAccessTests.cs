@@ -1,5 +1,4 @@
 using System.Net;
-using RaftMQ.Broker.Security;
 using RaftMQ.Client.Login;
 using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Testing.Http;
@@ -39,42 +38,23 @@ public sealed class AnonymousAccessTests
         }
     }
 
-    [Theory]
-    [InlineData("DELETE", null)]
-    [InlineData("PUT", """{"tags": "administrator"}""")]
-    [InlineData("PUT", """{"tags": "", "password": "correct horse"}""")]
-    public async Task The_end_of_that_password_does_not_open_a_server_again(string method, string? body)
+    [Fact]
+    public async Task By_default_only_the_probes_and_the_command_line_need_no_credentials()
     {
-        await using TestCluster cluster = await TestCluster.StartWithAsync(
-            1, plan => plan with { Access = plan.Access with { Guest = GuestAccess.Loopback, DemandsCredentials = true } });
-        await using var node = new Service(cluster) { Login = "guest:guest" };
-        await node.Put("/v1/users/boss", Boss);
-
-        (await node.Send(new(method), "/api/users/boss", body)).Status.ShouldBe(204);
-
-        (await node.Get("/v1/users")).Status.ShouldBe(200);
-        node.Authorization = null;
-        (await node.Get("/v1/users")).Status.ShouldBe(401);
-    }
-
-    [Theory]
-    [InlineData(GuestAccess.Loopback, true, Boss, false)]
-    [InlineData(GuestAccess.Loopback, true, """{"role": "admin"}""", true)]
-    [InlineData(GuestAccess.Loopback, true, """{"password": "correct horse", "role": "operator"}""", true)]
-    [InlineData(GuestAccess.Loopback, false, Boss, true)]
-    [InlineData(GuestAccess.Anywhere, true, Boss, true)]
-    public async Task A_server_demands_credentials_once_an_administrator_has_a_password(
-        GuestAccess guest, bool isServer, string user, bool allowsAnonymous)
-    {
-        await using TestCluster cluster = await TestCluster.StartWithAsync(
-            1, plan => plan with { Access = plan.Access with { Guest = guest, DemandsCredentials = isServer } });
+        await using TestCluster cluster =
+            await TestCluster.StartWithAsync(1, plan => plan with { Access = plan.Access with { Policy = new() } });
         await using var node = new Service(cluster);
+        using var proxy = new HttpClient { BaseAddress = cluster.Urls[0], DefaultRequestHeaders = { { "Via", "1.1 proxy" } } };
 
-        (await node.Put("/v1/users/boss", user)).Status.ShouldBe(201);
+        foreach (string path in (string[])["/v1/backup", "/v1/whoami", "/topic", "/api/overview", "/metrics"])
+        {
+            (await node.Get(path)).Status.ShouldBe(401, path);
+        }
 
-        (await node.Get("/v1/users")).Status.ShouldBe(allowsAnonymous ? 200 : 401);
-        node.Broker.AllowsAnonymous.ShouldBe(allowsAnonymous);
+        node.Broker.AllowsAnonymous.ShouldBeFalse();
         (await node.Get("/healthz/ready")).Status.ShouldBe(200);
+        (await node.Get("/status")).Status.ShouldBe(200);
+        (await proxy.GetAsync("/status", TestContext.Current.CancellationToken)).StatusCode.ShouldBe(HttpStatusCode.Unauthorized);
         (await Commands.RunAsync("user", "list", "--url", $"{cluster.Urls[0]}")).Code.ShouldBe(0);
         await (await cluster.ConnectAsync()).DisposeAsync();
     }

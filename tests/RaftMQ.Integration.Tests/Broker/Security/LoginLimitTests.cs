@@ -18,15 +18,16 @@ public sealed class LoginLimitTests
     private const string Nat = "192.0.2.1";
 
     [Theory]
-    [InlineData(GuestAccess.Loopback, "127.0.0.1", "ok")]
-    [InlineData(GuestAccess.Loopback, "::1", "ok")]
-    [InlineData(GuestAccess.Loopback, "::ffff:127.0.0.1", "ok")]
-    [InlineData(GuestAccess.Loopback, "192.0.2.1", Refused)]
-    [InlineData(GuestAccess.Off, "127.0.0.1", Refused)]
-    [InlineData(GuestAccess.Anywhere, "192.0.2.1", "ok")]
-    public async Task The_guest_may_log_in_from_where_the_setting_says(GuestAccess guest, string address, string expected)
+    [InlineData(Reach.ThisMachine, "127.0.0.1", "ok")]
+    [InlineData(Reach.ThisMachine, "::1", "ok")]
+    [InlineData(Reach.ThisMachine, "::ffff:127.0.0.1", "ok")]
+    [InlineData(Reach.ThisMachine, "192.0.2.1", Refused)]
+    [InlineData(Reach.Nowhere, "127.0.0.1", Refused)]
+    [InlineData(Reach.Anywhere, "192.0.2.1", "ok")]
+    public async Task The_guest_may_log_in_from_where_the_setting_says(Reach guest, string address, string expected)
     {
-        await using SecuredService node = await StartAsync(options => options with { Guest = guest });
+        await using SecuredService node =
+            await StartAsync(options => options with { Policy = AccessPolicy.ForDevelopment with { Guest = guest } });
 
         (await node.TryAsync(address, "guest", "guest")).ShouldBe(expected);
         (await node.TryAsync(address, null, null)).ShouldBe(expected);
@@ -37,7 +38,7 @@ public sealed class LoginLimitTests
     public async Task A_loopback_user_may_log_in_only_from_this_machine()
     {
         await using SecuredService node =
-            await StartAsync(options => options with { Guest = GuestAccess.Anywhere, LoopbackUsers = ["guest"] });
+            await StartAsync(options => options with { Policy = new() { Guest = Reach.Anywhere, LoopbackUsers = ["guest"] } });
 
         (await node.TryAsync("127.0.0.1", "guest", "guest")).ShouldBe("ok");
         (await node.TryAsync("192.0.2.1", "guest", "guest")).ShouldBe(Refused);
@@ -215,7 +216,7 @@ public sealed class LoginLimitTests
     [InlineData("127.0.0.1.example", 401)]
     public async Task A_web_page_that_points_its_name_at_this_machine_is_no_guest(string host, int status)
     {
-        await using SecuredService node = await StartAsync(options => options with { Guest = GuestAccess.Loopback });
+        await using SecuredService node = await StartAsync(options => options with { Policy = AccessPolicy.ForDevelopment });
         using var browser = new HttpClient { DefaultRequestHeaders = { Host = host } };
 
         using HttpResponseMessage response =
@@ -305,7 +306,7 @@ public sealed class LoginLimitTests
     [InlineData("Bearer")]
     public async Task A_wrong_header_does_not_make_a_guest(string header)
     {
-        await using SecuredService node = await StartAsync(options => options with { Guest = GuestAccess.Loopback });
+        await using SecuredService node = await StartAsync(options => options with { Policy = AccessPolicy.ForDevelopment });
         node.Http.Authorization = System.Net.Http.Headers.AuthenticationHeaderValue.Parse(header);
 
         (await node.Http.Get("/v1/whoami")).Status.ShouldBe(401);

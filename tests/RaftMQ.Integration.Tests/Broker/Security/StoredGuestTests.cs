@@ -16,17 +16,19 @@ public sealed class StoredGuestTests
     private const string UsualGuest =
         """{"password_hash": "tqHA/XUuljI0nEZ0bi7KPY8pET2fZNDKJCNOuPuekCznpy0W", "tags": ["administrator"]}""";
 
+    private static readonly AccessPolicy OpenGuest = new() { HasBuiltInGuest = false, OpensFirstGuest = true };
+
     [Theory]
-    [InlineData(GuestAccess.Loopback, Here, "ok", "ok")]
-    [InlineData(GuestAccess.Loopback, Elsewhere, Refused, Refused)]
-    [InlineData(GuestAccess.Off, Here, Refused, Refused)]
-    [InlineData(GuestAccess.Anywhere, Elsewhere, "ok", "ok")]
-    [InlineData(GuestAccess.Stored, Here, "ok", Refused)]
-    [InlineData(GuestAccess.Stored, Elsewhere, "ok", Refused)]
-    public async Task The_setting_decides_for_every_login_of_a_stored_guest(
-        GuestAccess guest, string address, string withCredentials, string without)
+    [InlineData(Reach.ThisMachine, true, Here, "ok", "ok")]
+    [InlineData(Reach.ThisMachine, false, Here, "ok", Refused)]
+    [InlineData(Reach.ThisMachine, true, Elsewhere, Refused, Refused)]
+    [InlineData(Reach.Nowhere, true, Here, Refused, Refused)]
+    [InlineData(Reach.Anywhere, true, Elsewhere, "ok", "ok")]
+    [InlineData(Reach.Anywhere, false, Elsewhere, "ok", Refused)]
+    public async Task The_policy_decides_for_every_login_of_a_stored_guest(
+        Reach guest, bool allowsAnonymous, string address, string withCredentials, string without)
     {
-        await using SecuredService node = await StartAsync(guest);
+        await using SecuredService node = await StartAsync(new() { Guest = guest, AllowsAnonymous = allowsAnonymous });
         await node.As("admin").Put("/api/users/guest", UsualGuest);
         (_, string token) = await node.AddTokenAsync("guest");
 
@@ -40,7 +42,7 @@ public sealed class StoredGuestTests
     [Fact]
     public async Task The_usual_guest_keeps_its_virtual_hosts_and_needs_no_credentials()
     {
-        await using SecuredService node = await StartAsync(GuestAccess.Loopback);
+        await using SecuredService node = await StartAsync(AccessPolicy.ForDevelopment);
         await node.With(null).Put("/v1/vhosts/before");
 
         (await node.As("guest", "guest").Put("/api/users/guest", UsualGuest)).Status.ShouldBe(204);
@@ -52,7 +54,7 @@ public sealed class StoredGuestTests
     [Fact]
     public async Task A_new_password_closes_the_guest_and_requests_without_credentials_do_not_lock_it_out()
     {
-        await using SecuredService node = await StartAsync(GuestAccess.Loopback);
+        await using SecuredService node = await StartAsync(AccessPolicy.ForDevelopment);
 
         (await node.As("guest", "guest").Put("/api/users/guest", """{"password": "another"}""")).Status.ShouldBe(204);
 
@@ -69,7 +71,7 @@ public sealed class StoredGuestTests
     [Fact]
     public async Task Narrower_permissions_also_hold_without_credentials()
     {
-        await using SecuredService node = await StartAsync(GuestAccess.Loopback);
+        await using SecuredService node = await StartAsync(AccessPolicy.ForDevelopment);
 
         await node.PermitAsync("guest", "^mine", "", "");
 
@@ -80,7 +82,7 @@ public sealed class StoredGuestTests
     [Fact]
     public async Task A_deleted_guest_stays_away_but_the_only_administrator_cannot_delete_itself()
     {
-        await using SecuredService node = await StartAsync(GuestAccess.Loopback);
+        await using SecuredService node = await StartAsync(AccessPolicy.ForDevelopment);
         await node.As("admin").Delete("/api/users/admin");
         (await node.As("guest", "guest").Delete("/api/users/guest")).Status.ShouldBe(400);
         await node.As("guest", "guest").Put("/api/users/boss", """{"password": "boss", "tags": "administrator"}""");
@@ -94,7 +96,7 @@ public sealed class StoredGuestTests
     [Fact]
     public async Task A_node_that_has_just_started_asks_the_cluster_whether_the_guest_was_replaced()
     {
-        await using SecuredService node = await StartAsync(GuestAccess.Loopback);
+        await using SecuredService node = await StartAsync(AccessPolicy.ForDevelopment);
         node.Http.Node.Lags = true;
         node.Http.Node.Status = node.Http.Node.Status with { IsCaughtUp = false, CaughtUpAtMs = null };
 
@@ -106,7 +108,8 @@ public sealed class StoredGuestTests
     [Fact]
     public async Task In_a_container_there_is_no_guest_and_a_client_that_retries_locks_nobody_out()
     {
-        await using SecuredService node = await StartAsync(GuestAccess.Stored);
+        await using SecuredService node = await SecuredService.StartAsync(
+            options => options with { Policy = new() { HasBuiltInGuest = false }, ClientsShareAddress = true });
 
         (await node.TryAsync(Here, "guest", "guest")).ShouldBe(Refused);
         for (int i = 0; i < 40; i++)
@@ -119,6 +122,36 @@ public sealed class StoredGuestTests
         (await node.With(null).Get("/healthz/live")).Status.ShouldBe(200);
     }
 
-    private static Task<SecuredService> StartAsync(GuestAccess guest) =>
-        SecuredService.StartAsync(options => options with { Guest = guest });
+    [Fact]
+    public async Task The_first_guest_stays_open_after_an_import_of_its_password_and_with_a_new_password()
+    {
+        await using SecuredService node = await StartWithOpenGuestAsync("guest");
+
+        (await node.As("admin").Put("/api/users/guest", UsualGuest)).Status.ShouldBe(204);
+        (await node.TryAsync(Elsewhere, "guest", "guest")).ShouldBe("ok");
+
+        await node.As("admin").Put("/api/users/guest", """{"password": "another"}""");
+        (await node.TryAsync(Elsewhere, "guest", "another")).ShouldBe("ok");
+    }
+
+    [Theory]
+    [InlineData("chosen", false)]
+    [InlineData("guest", true)]
+    public async Task An_import_that_brings_the_known_password_back_does_not_open_it(string firstPassword, bool isDeleted)
+    {
+        await using SecuredService node = await StartWithOpenGuestAsync(firstPassword);
+        (await node.TryAsync(Elsewhere, "guest", firstPassword)).ShouldBe("ok");
+        await (isDeleted ? node.As("admin").Delete("/api/users/guest") : Task.CompletedTask);
+
+        await node.As("admin").Put("/api/users/guest", UsualGuest);
+
+        (await node.TryAsync(Elsewhere, "guest", "guest")).ShouldBe(Refused);
+        (await node.TryAsync(Here, "guest", "guest")).ShouldBe("ok");
+    }
+
+    private static Task<SecuredService> StartWithOpenGuestAsync(string password) => SecuredService.StartAsync(
+        options => options with { Policy = OpenGuest, FirstUser = new FirstUser("guest", password, "default user") });
+
+    private static Task<SecuredService> StartAsync(AccessPolicy policy) =>
+        SecuredService.StartAsync(options => options with { Policy = policy });
 }

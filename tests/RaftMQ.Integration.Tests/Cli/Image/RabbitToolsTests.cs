@@ -150,7 +150,7 @@ public sealed class RabbitToolsTests : IDisposable
     [InlineData("rabbitmqadmin list queues", "use `raftmq queue list`")]
     [InlineData("rabbitmqctl eval 1.", "see `raftmq --help`")]
     [InlineData("rabbitmq-plugins enable rabbitmq_management rabbitmq_stomp", "does not have rabbitmq_stomp;")]
-    [InlineData("rabbitmq-plugins disable rabbitmq_management", "cannot be disabled")]
+    [InlineData("rabbitmq-plugins disable rabbitmq_amqp1_0", "cannot be disabled")]
     public async Task What_is_not_true_or_not_possible_fails_with_the_reason(string command, string reason) =>
         (await FailureOfAsync(command)).ShouldContain(reason);
 
@@ -163,10 +163,12 @@ public sealed class RabbitToolsTests : IDisposable
             .ShouldContain("rabbitmq_delayed_message_exchange is built in");
         (await RunAsync("rabbitmq-plugins enable rabbitmq_consistent_hash_exchange")).ShouldContain("x-consistent-hash");
         (await RunAsync("rabbitmq-plugins enable rabbitmq_amqp1_0")).ShouldContain("the usual AMQP port");
+        (await File.ReadAllTextAsync(PluginsFile)).ShouldBe("[rabbitmq_management].\n");
+        File.Delete(PluginsFile);
     }
 
     [Fact]
-    public async Task The_plugins_for_MQTT_are_switched_in_the_file_that_a_node_reads()
+    public async Task The_plugins_of_ports_are_switched_in_the_file_that_a_node_reads()
     {
         await File.WriteAllTextAsync(PluginsFile, "[rabbitmq_management].");
         (await FailureOfAsync("rabbitmq-plugins is_enabled rabbitmq_mqtt")).ShouldContain("does not enable rabbitmq_mqtt");
@@ -177,6 +179,9 @@ public sealed class RabbitToolsTests : IDisposable
 
         await RunAsync("rabbitmq-plugins disable rabbitmq_mqtt");
         (await File.ReadAllTextAsync(PluginsFile)).ShouldBe("[rabbitmq_management].\n");
+
+        await RunAsync("rabbitmq-plugins set rabbitmq_prometheus");
+        (await File.ReadAllTextAsync(PluginsFile)).ShouldBe("[rabbitmq_prometheus].\n");
         File.Delete(PluginsFile);
     }
 

@@ -48,7 +48,7 @@ public sealed class TextFileTests
         File.WriteAllBytes(path, [.. start, .. new byte[2_000_000]]);
         string? read = null;
 
-        Exception? refusal = Record.Exception(() => read = TextFile.ReadFirstLine(path, maxCharacters: 100));
+        Exception? refusal = Record.Exception(() => read = TextFile.ReadSecret(path));
 
         File.Delete(path);
         (read, refusal is TextFileException).ShouldBe((line, line is null));

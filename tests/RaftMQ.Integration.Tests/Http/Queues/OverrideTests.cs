@@ -261,7 +261,8 @@ public sealed class OverrideTests
 
     private static async Task<Service> StartAsync(QueueType type = QueueType.Classic)
     {
-        Service service = await Service.StartAsync(new EngineLimits(), access: new AccessOptions { DefaultQueueType = type });
+        var access = new AccessOptions { Policy = AccessPolicy.ForDevelopment, DefaultQueueType = type };
+        Service service = await Service.StartAsync(new EngineLimits(), access: access);
         service.Login = "guest:guest";
         return service;
     }

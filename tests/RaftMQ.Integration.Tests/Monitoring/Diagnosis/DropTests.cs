@@ -231,7 +231,8 @@ public sealed class DropTests
     [Fact]
     public async Task Drops_of_another_virtual_host_and_of_another_users_exclusive_queue_are_not_shown()
     {
-        await using SecuredService node = await SecuredService.StartAsync(access => access with { Guest = GuestAccess.Loopback });
+        await using SecuredService node =
+            await SecuredService.StartAsync(access => access with { Policy = AccessPolicy.ForDevelopment });
         await node.Http.Put("/v1/vhosts/other");
         await node.AddUserAsync("anna");
         await node.PermitAsync("anna", ".*", ".*", ".*");

@@ -17,7 +17,7 @@ public sealed class TailStreamsTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _node = await SecuredService.StartAsync(access => access with { Guest = GuestAccess.Loopback });
+        _node = await SecuredService.StartAsync(access => access with { Policy = AccessPolicy.ForDevelopment });
         await _node.AddUserAsync("alice", "monitor");
         await _node.PermitAsync("alice", "", "^own$", "^(news|jobs)$");
         await Admin.Put("/v1/exchanges/news", """{"type":"topic"}""");

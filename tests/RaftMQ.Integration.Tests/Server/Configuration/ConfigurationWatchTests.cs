@@ -59,7 +59,7 @@ public sealed class ConfigurationWatchTests : IDisposable
         File.WriteAllText(ConfigPath, Good);
         var start = new NodeStart(
             () => ServeConfigurationLoader.Load(ConfigPath, new Dictionary<string, string>()),
-            allowsInsecure: false, isSupervised: false);
+            allowsInsecure: false);
         start.InForce = await ServeCommand.PlanAsync(start.Load().Configuration);
         return new ConfigurationWatch(start.CheckAsync, _clock);
     }

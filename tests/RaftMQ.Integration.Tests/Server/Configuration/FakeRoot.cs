@@ -7,6 +7,10 @@ internal sealed class FakeRoot : IDisposable
 {
     public const string Container = "RAFTMQ_CONTAINER=true";
 
+    public const string ImagePlugins = "enabled_plugins";
+
+    public const string ImageDefaults = "conf.d/10-defaults.conf";
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftmq-test-");
 
     public string PathOf(string path) => Path.Combine(_folder.FullName, path);
@@ -16,6 +20,13 @@ internal sealed class FakeRoot : IDisposable
     {
         Directory.CreateDirectory(Path.GetDirectoryName(PathOf(path))!);
         File.WriteAllText(PathOf(path), Rooted(text));
+    }
+
+    /// <summary>Copies a file that the image has in <c>/etc/rabbitmq</c>.</summary>
+    public FakeRoot With(string fileOfImage)
+    {
+        Write($"etc/rabbitmq/{fileOfImage}", File.ReadAllText(Path.Combine(ReferencePages.Root(), "deploy/image", fileOfImage)));
+        return this;
     }
 
     /// <summary>Loads the configuration of a node without a file. A variable has the form <c>NAME=value</c>.</summary>

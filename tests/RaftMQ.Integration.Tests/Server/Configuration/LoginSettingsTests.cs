@@ -10,12 +10,16 @@ namespace RaftMQ.Integration.Tests.Server.Configuration;
 public sealed class LoginSettingsTests
 {
     [Theory]
-    [InlineData("loopback", GuestAccess.Loopback)]
-    [InlineData("off", GuestAccess.Off)]
-    [InlineData("anywhere", GuestAccess.Anywhere)]
-    [InlineData("stored", GuestAccess.Stored)]
-    public void The_access_of_the_guest_is_read(string text, GuestAccess expected) =>
-        Load("security", $$"""{"guest": "{{text}}"}""").Guest.ShouldBe(expected);
+    [InlineData("loopback", Reach.ThisMachine, true)]
+    [InlineData("off", Reach.Nowhere, false)]
+    [InlineData("anywhere", Reach.Anywhere, true)]
+    [InlineData("stored", Reach.Anywhere, false)]
+    public void The_access_of_the_guest_is_read(string text, Reach reach, bool isBuiltIn)
+    {
+        AccessPolicy policy = Load("security", $$"""{"guest": "{{text}}"}""").Access.Policy;
+
+        (policy.ReachOf("guest"), policy.HasBuiltInGuest).ShouldBe((reach, isBuiltIn));
+    }
 
     [Theory]
     [InlineData("https://login.example.com/realm")]

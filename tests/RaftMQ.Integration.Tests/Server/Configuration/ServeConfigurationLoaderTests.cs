@@ -286,16 +286,36 @@ public sealed class ServeConfigurationLoaderTests
         Should.Throw<ConfigurationException>(() => file.Load((name, value))).Message.ShouldStartWith(message);
     }
 
-    [Fact]
-    public void An_unknown_environment_variable_causes_a_warning()
+    [Theory]
+    [InlineData("RAFTMQ_LIMITS_MAXQUEUES", "did you mean RAFTMQ_LIMITS_MAX_QUEUES?")]
+    [InlineData("RAFTMQ_SECURITY_GUESTS", "did you mean RAFTMQ_SECURITY_GUEST?")]
+    [InlineData("RAFTMQ_TLS_DIR", "did you mean RAFTMQ_TLS_FOLDER or RAFTMQ_TLS_PUBLIC_FOLDER?")]
+    [InlineData("RAFTMQ_DATADIR", "did you mean RAFTMQ_DATA_FOLDER?")]
+    [InlineData("RAFMQ_TLS_FOLDER", "did you mean RAFTMQ_TLS_FOLDER?")]
+    [InlineData("RAFT_MQ_TLS_FOLDER", "did you mean RAFTMQ_TLS_FOLDER?")]
+    [InlineData("raftmq_tls_folder", "did you mean RAFTMQ_TLS_FOLDER?")]
+    [InlineData("RAFTMQ_AMQP_PORT", "did you mean RAFTMQ_AMQP_LISTEN?")]
+    [InlineData("RAFTMQ_SSL_DIR", "correct or remove it")]
+    public void A_variable_that_resembles_a_setting_stops_the_start(string name, string advice)
     {
         using var file = new ConfigurationFile(Good);
 
-        LoadedConfiguration loaded = file.Load(("RAFTMQ_LIMITS_MAXQUEUES", "5"), ("RAFTMQ_PORT", "tcp://10.0.0.1:80"));
+        Should.Throw<ConfigurationException>(() => file.Load((name, "5"))).Message
+            .ShouldStartWith($"{name}: this is not a variable of RaftMQ; {advice}");
+    }
 
-        loaded.Warnings.Count.ShouldBe(2);
-        loaded.Warnings[0]
-            .ShouldContain("RAFTMQ_LIMITS_MAXQUEUES is not a variable of RaftMQ; did you mean RAFTMQ_LIMITS_MAX_QUEUES?");
-        loaded.Configuration.Node.Replica.Limits.MaxQueues.ShouldBe(30_000);
+    [Fact]
+    public void The_variables_of_Kubernetes_and_of_other_programs_do_not_stop_the_start()
+    {
+        using var file = new ConfigurationFile(Good);
+        string[] names =
+        [
+            "RAFTMQ_PORT", "RAFTMQ_METRICS_PORT", "RAFTMQ_METRICS_SERVICE_HOST", "RAFTMQ_AMQP_SERVICE_PORT_AMQPS",
+            "RAFTMQ_MQTT_PORT_1883_TCP_ADDR", "RAFT_NODE_ID", "RAF", "RAFTMQ_HOST",
+        ];
+
+        LoadedConfiguration loaded = file.Load([.. names.Select(name => (name, "tcp://10.0.0.1:80"))]);
+
+        loaded.Warnings.ShouldBe(["the environment variable RAFTMQ_HOST is not a variable of RaftMQ"]);
     }
 }

@@ -9,7 +9,7 @@ namespace RaftMQ.Integration.Tests.Server.Configuration;
 /// <summary>A node without a configuration file, on a host and in a container.</summary>
 public sealed class ServeDefaultsTests : IDisposable
 {
-    private readonly FakeRoot _root = new();
+    private readonly FakeRoot _root = new FakeRoot().With(ImagePlugins);
 
     public void Dispose() => _root.Dispose();
 
@@ -87,7 +87,7 @@ public sealed class ServeDefaultsTests : IDisposable
 
         ServeConfiguration node = _root.LoadFile("node.json", Container).Configuration;
 
-        (node.Access.Guest, node.Access.FirstUser, node.AllowInsecure).ShouldBe((GuestAccess.Off, null, false));
+        (node.Access.Policy.Guest, node.Access.FirstUser, node.AllowInsecure).ShouldBe((Reach.Nowhere, null, false));
         node.Listeners.Keys.ShouldBe([ListenerKind.Client]);
     }
 
@@ -100,35 +100,53 @@ public sealed class ServeDefaultsTests : IDisposable
         _root.Load([Container, .. variables]).Configuration.AllowInsecure.ShouldBe(allowsClearText);
 
     [Theory]
-    [InlineData("/ Loopback ")]
-    [InlineData("/ Loopback ", "RABBITMQ_DEFAULT_USER=", "RABBITMQ_DEFAULT_PASS=", "RABBITMQ_DEFAULT_VHOST=")]
-    [InlineData("guest/x Stored guest", "RABBITMQ_DEFAULT_PASS=x")]
-    [InlineData("guest/guest Stored ", Container)]
-    [InlineData("shop/guest Stored ", Container, "RABBITMQ_DEFAULT_USER=shop")]
-    [InlineData("guest/secret Stored ", Container, "RABBITMQ_DEFAULT_PASS_FILE=ROOT/password")]
-    [InlineData("/ Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json")]
-    [InlineData("/ Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json", "RABBITMQ_DEFAULT_USER=guest")]
-    [InlineData("guest/x Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json", "RABBITMQ_DEFAULT_PASS=x")]
-    [InlineData("guest/guest Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/queues.json")]
-    [InlineData("/ Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/missing.json")]
-    [InlineData("shop/x Stored ", Container, "RABBITMQ_USERNAME=shop", "RABBITMQ_PASSWORD=x")]
-    [InlineData("guest/guest Stored ", Container, "RABBITMQ_USERNAME=shop")]
-    [InlineData("guest/guest Stored ", Container, "RABBITMQ_USERNAME=shop", "RABBITMQ_PASSWORD_SECRET=x")]
-    [InlineData("guest/guest Stored ", Container, "RABBITMQ_PASSWORD=guest")]
-    [InlineData("user/secret Stored ", Container, "RABBITMQ_PASSWORD_FILE=ROOT/password")]
-    [InlineData("a/x Stored ", Container, "RABBITMQ_DEFAULT_USER=a", "RABBITMQ_USERNAME=b", "RABBITMQ_PASSWORD=x")]
-    [InlineData("/ Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json", "RABBITMQ_USERNAME=shop")]
-    [InlineData("/ Loopback ", "RABBITMQ_USERNAME=shop", "RABBITMQ_PASSWORD=x")]
-    public void The_first_user_and_the_guest_follow_from_the_variables(string expected, params string[] variables)
+    [InlineData("built in")]
+    [InlineData("built in", "RABBITMQ_DEFAULT_USER=", "RABBITMQ_DEFAULT_PASS=", "RABBITMQ_DEFAULT_VHOST=")]
+    [InlineData("built in", "RABBITMQ_USERNAME=shop", "RABBITMQ_PASSWORD=x")]
+    [InlineData("guest/x", "RABBITMQ_DEFAULT_PASS=x")]
+    [InlineData("guest/guest", Container)]
+    [InlineData("guest/guest", Container, "RABBITMQ_DEFAULT_USER=guest", "RABBITMQ_DEFAULT_PASSWORD=guest")]
+    [InlineData("guest/guest", Container, "RABBITMQ_DEFAULT_HOST=a", "RABBITMQ_DEFAULT_PORT=1", "RABBITMQ_DEFAULT_QUEUE=b")]
+    [InlineData("guest/secret", Container, "RABBITMQ_DEFAULT_PASS_FILE=ROOT/password")]
+    [InlineData("guest/secret", Container, "RABBITMQ_DEFAULT_PASS_FILE=ROOT/two-lines")]
+    [InlineData("/", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json")]
+    [InlineData("/", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json", "RABBITMQ_DEFAULT_USER=guest")]
+    [InlineData("guest/x", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json", "RABBITMQ_DEFAULT_PASS=x")]
+    [InlineData("guest/guest", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/queues.json")]
+    [InlineData("/", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/missing.json")]
+    [InlineData("shop/x", Container, "RABBITMQ_USERNAME=shop", "RABBITMQ_PASSWORD=x")]
+    [InlineData("guest/guest", Container, "RABBITMQ_PASSWORD=guest")]
+    [InlineData("user/secret", Container, "RABBITMQ_PASSWORD_FILE=ROOT/password")]
+    [InlineData("a/x", Container, "RABBITMQ_DEFAULT_USER=a", "RABBITMQ_USERNAME=b", "RABBITMQ_PASSWORD=x")]
+    [InlineData("/", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json", "RABBITMQ_USERNAME=shop")]
+    public void The_first_user_follows_from_the_variables(string expected, params string[] variables)
     {
         _root.Write("password", "secret\n");
+        _root.Write("two-lines", "secret\r\n  \r\n");
         _root.Write("users.json", """{"users": [{"name": "a"}]}""");
         _root.Write("queues.json", """{"users": [], "queues": [{"users": [1]}]}""");
         Directory.CreateDirectory(_root.PathOf("missing.json"));
 
         AccessOptions access = _root.Load(variables).Configuration.Access;
 
-        $"{access.FirstUser?.Name}/{access.FirstUser?.Password} {access.Guest} {string.Join(',', access.LoopbackUsers)}"
-            .ShouldBe(expected);
+        string first = $"{access.FirstUser?.Name}/{access.FirstUser?.Password}";
+        (access.Policy.HasBuiltInGuest ? "built in" : first).ShouldBe(expected);
+    }
+
+    [Theory]
+    [InlineData("RABBITMQ_DEFAULT_USER: this user has no password", "RABBITMQ_DEFAULT_USER=shop")]
+    [InlineData("RABBITMQ_DEFAULT_USER: this user has no", Container, "RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_PASS=")]
+    [InlineData("RABBITMQ_DEFAULT_PASS: the variable is empty", Container, "RABBITMQ_DEFAULT_USER=", "RABBITMQ_DEFAULT_PASS=")]
+    [InlineData("RABBITMQ_DEFAULT_PASS_FILE: the variable is empty", Container, "RABBITMQ_DEFAULT_PASS_FILE=")]
+    [InlineData("RABBITMQ_DEFAULT_PASS_FILE: the first line of", Container, "RABBITMQ_DEFAULT_PASS_FILE=ROOT/empty")]
+    [InlineData("RABBITMQ_DEFAULT_PASSWORD: this variable gives no login", Container, "RABBITMQ_DEFAULT_PASSWORD=hush")]
+    [InlineData("RABBITMQ_DEFUALT_PASS: this variable gives no login", Container, "RABBITMQ_DEFUALT_PASS=hush")]
+    [InlineData("RABBIT_DEFAULT_USER: this variable gives no login", Container, "RABBIT_DEFAULT_USER=shop")]
+    [InlineData("RABBITMQ_USERNAME: this variable gives no login", Container, "RABBITMQ_USERNAME=shop")]
+    public void A_first_user_never_gets_the_known_password_by_a_slip(string message, params string[] variables)
+    {
+        _root.Write("empty", "\nhush\n");
+
+        Should.Throw<ConfigurationException>(() => _root.Load(variables)).Message.ShouldStartWith(message);
     }
 }

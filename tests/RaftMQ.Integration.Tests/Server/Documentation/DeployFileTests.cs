@@ -58,6 +58,16 @@ public sealed class DeployFileTests
         $"{service["image"]}".ShouldBe($"raftmq:{ProgramVersion.Number}");
     }
 
+    [Fact]
+    public void The_entry_point_gives_each_of_our_commands_to_raftmq()
+    {
+        IEnumerable<string> named = Read("image/docker-entrypoint.sh").Split('\n').Where(line => line.EndsWith(") ;;"))
+            .SelectMany(line => line.Split([' ', '|', ')', ';'], StringSplitOptions.RemoveEmptyEntries));
+
+        CommandLine.Build().Subcommands.Where(command => !command.Hidden).Select(command => command.Name)
+            .Except(named).ShouldBe(["serve"]);
+    }
+
     /// <summary>The templates need Helm, so <c>scripts/client-tests helm</c> checks them.</summary>
     [Fact]
     public void The_chart_has_the_version_of_the_program()

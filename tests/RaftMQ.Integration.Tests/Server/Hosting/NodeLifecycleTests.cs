@@ -89,7 +89,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
 
         node = Start("serve", "--config", file.Path, "--join", $"http://{other.Address}");
 
-        string said = await node.StandardError.ReadToEndAsync(Cancelled);
+        string said = await node.StandardError.ReadToEndAsync(Cancelled).WaitAsync(Eventually.Patience, Cancelled);
         (await EndOf(node)).ShouldBe(3);
         string[] named = [Path.Combine(file.Folder, "data"), mine!, $"http://{other.Address}"];
         string error = said.TrimEnd().Split('\n')[^1];

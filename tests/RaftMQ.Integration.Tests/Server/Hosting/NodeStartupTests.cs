@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using RabbitMQ.Client;
 using RaftMQ.Broker.Security;
 using RaftMQ.Cli.Serve;
+using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Cli;
@@ -43,6 +44,27 @@ public sealed partial class NodeStartupTests : IDisposable
 
         await second.Log.UntilLine(Wording.Of("settings for the first user are ignored"), "RABBITMQ_DEFAULT_PASS");
         (await second.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.Unauthorized);
+    }
+
+    [SlowTheory]
+    [InlineData("", HttpStatusCode.OK)]
+    [InlineData(""", {"name": "shop", "password": "s", "tags": ""}""", HttpStatusCode.Unauthorized)]
+    public async Task The_image_opens_the_guest_of_the_definitions_only_if_they_have_no_other_user_also_without_their_mount(
+        string others, HttpStatusCode expected)
+    {
+        _root.With(FakeRoot.ImageDefaults);
+        _root.Write("d.json", $$"""{"users": [{"name": "guest", "password": "guest", "tags": "administrator"}{{others}}]}""");
+
+        foreach (string[] variables in (string[][])[[Definitions], []])
+        {
+            await using RunningNode node = await StartAsync(variables);
+            await node.Log.UntilLine(Complete);
+            using var proxy = new HttpClient { BaseAddress = node.Url, DefaultRequestHeaders = { { "Via", "1.1 proxy" } } };
+            proxy.DefaultRequestHeaders.Authorization = ClientCredentials.Basic("guest", "guest");
+
+            (await proxy.GetAsync("/v1/whoami", Cancelled)).StatusCode.ShouldBe(expected);
+            (await node.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.OK);
+        }
     }
 
     [SlowFact]
@@ -128,14 +150,14 @@ public sealed partial class NodeStartupTests : IDisposable
         Task<RunningNode> Start(int id) => StartAsync(
             $"RAFTMQ_NODE_ID={id}", $"RAFTMQ_MEMBERS={string.Join(',', members)}", $"RAFTMQ_DATA_FOLDER=ROOT/{id}",
             "RAFTMQ_CLIENT_LISTEN=" + members[id - 1][2..].Split('/')[0], "RAFTMQ_PEER_LISTEN=" + members[id - 1].Split('/')[1],
-            "RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_VHOST=v");
+            "RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_PASS=s", "RABBITMQ_DEFAULT_VHOST=v");
 
         await using RunningNode one = await Start(1), two = await Start(2), three = await Start(3);
 
         RunningNode[] nodes = [one, two, three];
         await Task.WhenAll(nodes.Select(node => node.Log.UntilLine(Complete)));
         nodes.SelectMany(node => node.Log.Lines).Count(line => line.Contains("set-user shop")).ShouldBe(1);
-        (await three.SendAsync(HttpMethod.Put, "/api/queues/v/q", "shop:guest", "{}")).ShouldBe(HttpStatusCode.Created);
+        (await three.SendAsync(HttpMethod.Put, "/api/queues/v/q", "shop:s", "{}")).ShouldBe(HttpStatusCode.Created);
     }
 
     [SlowFact]
@@ -148,7 +170,8 @@ public sealed partial class NodeStartupTests : IDisposable
             await first.SendAsync(HttpMethod.Put, "/api/users/ada", "guest:guest", """{"password":"a","tags":"administrator"}""");
         }
 
-        await using RunningNode second = await StartAsync("RAFTMQ_DATA_FOLDER=ROOT/d", "RABBITMQ_DEFAULT_USER=ada");
+        await using RunningNode second =
+            await StartAsync("RAFTMQ_DATA_FOLDER=ROOT/d", "RABBITMQ_DEFAULT_USER=ada", "RABBITMQ_DEFAULT_PASS=a");
 
         await second.Log.UntilLine(Complete);
         (await second.SendAsync(HttpMethod.Get, "/api/permissions/%2F/ada", "ada:a")).ShouldBe(HttpStatusCode.OK);
@@ -248,6 +271,7 @@ public sealed partial class NodeStartupTests : IDisposable
         await using RunningNode old = await StartAsync("RAFTMQ_CONTAINER=false", "RAFTMQ_DATA_FOLDER=ROOT/old");
         await old.Log.UntilLine(Complete);
         using var client = new HttpClient { BaseAddress = old.Url };
+        client.DefaultRequestHeaders.Authorization = ClientCredentials.Basic("guest", "guest");
         await File.WriteAllBytesAsync(_root.PathOf("backup"), await client.GetByteArrayAsync("/v1/backup", Cancelled), Cancelled);
         string cluster = (await client.GetStringAsync("/v1/cluster", Cancelled)).As<ClusterReport>().Cluster!;
         return command == "restore" ? [_root.PathOf("backup")] : [_root.PathOf("old"), "--confirm", cluster[..8]];

@@ -458,7 +458,7 @@ public sealed class DefinitionImportTests : IAsyncLifetime
 
     private static async Task<Service> StartAsync(EngineLimits? limits = null)
     {
-        var access = new AccessOptions { PasswordCost = HashCost.Fast };
+        var access = new AccessOptions { Policy = AccessPolicy.ForDevelopment, PasswordCost = HashCost.Fast };
         Service service = await Service.StartAsync(limits ?? EngineLimits.Default, access: access);
         service.Login = "guest:guest";
         return service;

@@ -38,6 +38,7 @@ public sealed partial class RequestFuzzTests
     /// <summary>Hashes are fast, and the first wrong logins of each node are not blocked.</summary>
     private static readonly AccessOptions Access = new()
     {
+        Policy = AccessPolicy.ForDevelopment,
         PasswordCost = HashCost.Fast,
         MaxFailedLogins = InputsPerNode,
         MaxFailedLoginsPerUser = InputsPerNode / 100,

@@ -127,7 +127,7 @@ public sealed class RabbitMqDataTests : IDisposable
     [Fact]
     public void The_plugins_and_the_older_variables_of_Bitnami_are_obeyed()
     {
-        _root.Write("bitnami/rabbitmq/conf/enabled_plugins", "[rabbitmq_mqtt].");
+        _root.Write("bitnami/rabbitmq/conf/enabled_plugins", "[rabbitmq_management,rabbitmq_mqtt].");
 
         ServeConfiguration configuration =
             _root.Load(Container, "RABBITMQ_MANAGER_BIND_IP=127.0.0.1", "RABBITMQ_MANAGER_PORT_NUMBER=1234").Configuration;

@@ -70,7 +70,7 @@ public sealed class RabbitMqMqttSettingsTests : IDisposable
     [InlineData("mqtt.allow_anonymous = false\nmqtt.default_user = device", null)]
     [InlineData("mqtt.default_user = device\nmqtt.default_pass = a", "device")]
     public void A_device_needs_a_user_name_unless_a_key_says_otherwise(string keys, string? user) =>
-        (Load(Mqtt, keys).Configuration.Mqtt.AnonymousLogin?.UserName).ShouldBe(user);
+        (Load(Mqtt, keys).Configuration.Access.Policy.AnonymousDevice?.UserName).ShouldBe(user);
 
     [Fact]
     public void A_port_for_MQTT_raises_only_the_default_limit_of_connections()

@@ -16,7 +16,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
     private const string Conf = "etc/rabbitmq/rabbitmq.conf";
     private const string Arguments = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=";
 
-    private readonly FakeRoot _root = new();
+    private readonly FakeRoot _root = new FakeRoot().With(ImagePlugins);
 
     public void Dispose() => _root.Dispose();
 
@@ -97,7 +97,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
         node.Access.FirstUser.ShouldBe(
             new FirstUser("shop", "a#b", "default_user") { Tags = "monitoring", Patterns = ("^a", ".*", ".*") });
         node.Access.FirstVirtualHost.ShouldBe("v");
-        node.Access.LoopbackUsers.ShouldBe(["guest"]);
+        node.Access.Policy.LoopbackUsers.ShouldBe(["guest"]);
         node.Access.DefaultQueueType.ShouldBe(QueueType.Quorum);
         node.Listeners[Protocol.Amqp.Listener].ShouldBe(new HostPort("0.0.0.0", 5673));
         node.Listeners[ListenerKind.Management].ShouldBe(new HostPort("::", 15673));
@@ -158,7 +158,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
         _root.Write("etc/rabbitmq/enabled_plugins", "[rabbitmq_management,rabbitmq_shovel].");
 
         IReadOnlyList<string> warnings = _root.Load(
-            Container, "RABBITMQ_ERLANG_COOKIE=hush", "RABBITMQ_DEFAULT_USER=a", "RAFTMQ_AMQP_LISTEN=off").Warnings;
+            Container, "RABBITMQ_ERLANG_COOKIE=hush", "RABBITMQ_DEFAULT_USER=guest", "RAFTMQ_AMQP_LISTEN=off").Warnings;
 
         warnings.Select(line => line.Split(": ")[1])
             .ShouldBe(["RABBITMQ_ERLANG_COOKIE", "cluster_name, listeners.tcp.1, default_user", "rabbitmq_shovel"]);
@@ -198,6 +198,10 @@ public sealed class RabbitMqSettingsTests : IDisposable
     [InlineData("ssl_options.fail_if_no_peer_cert = true", "ssl_options.fail_if_no_peer_cert: RaftMQ", "RAFTMQ_TLS_FOLDER=tls")]
     [InlineData("ssl_options.versions.1 = tlsv1.3", "ssl_options.versions.1: RaftMQ", "RAFTMQ_TLS_FOLDER=tls")]
     [InlineData("auth_backends.2 = ldap\nauth_backends.1 = internal", "auth_backends.2: RaftMQ cannot obey")]
+    [InlineData("ssl_options.verify = verify_peer", "ssl_options.verify: with this key alone", "RAFTMQ_TLS_FOLDER=tls")]
+    [InlineData("management.ssl.verify = verify_peer", "management.ssl.verify: with this key alone", "RAFTMQ_TLS_FOLDER=tls")]
+    [InlineData("ssl_options.verify = verify_pear", "ssl_options.verify: write verify_peer", "RAFTMQ_TLS_FOLDER=tls")]
+    [InlineData("default_user = shop", "default_user: this user has no password")]
     [InlineData("proxy_protocol = true", "proxy_protocol: RaftMQ cannot obey this key; name the addresses")]
     [InlineData("listeners.tcp.2 = 5673\nlisteners.tcp.default = 5672", "listeners.tcp.2: RaftMQ cannot obey")]
     [InlineData("default_policies.operator.a.max_length = 5", "default_policies.operator.a.max_length: RaftMQ cannot obey")]
@@ -221,6 +225,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
     [InlineData("advanced.config", "[{rabbit, [{ssl_options, [{fail_if_no_peer_cert, true}]}]}].", "fail_if_no_peer_cert")]
     [InlineData("advanced.config", "[{rabbit, [{default_pass, <<>>}]}].", "the value is empty")]
     [InlineData("advanced.config", "[{rabbit, [{default_pass, {encrypted, <<\"a\">>}}]}].", "default_pass.1")]
+    [InlineData("advanced.config", "[{rabbit, [{auth_backends, [{rabbit_auth_backend_http, internal}]}]}].", "its own users")]
     [InlineData("advanced.config", "[{rabbit, [{default_pass}]}].", "write one list")]
     [InlineData("advanced.config", "[{rabbitmq_shovel, [{shovels, [{a, []}]}]}].", "rabbitmq_shovel.shovels.a")]
     [InlineData("advanced.config", "[{rabbitmq_management, [{listener, [{ip, {0,0,0,0,0,0,0,1}}]}]}].", "listener.ip")]
@@ -325,7 +330,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
 
         Directory.CreateDirectory(_root.PathOf(Conf));
 
-        _root.Load(Container, "RABBITMQ_DEFAULT_USER=a").Configuration.Access.FirstUser.ShouldBeNull();
+        _root.Load(Container, "RABBITMQ_DEFAULT_USER=guest").Configuration.Access.FirstUser.ShouldBeNull();
         _root.Load(Container, "RABBITMQ_DEFAULT_PASS=a").Configuration.Access.FirstUser!.Password.ShouldBe("a");
     }
 
@@ -355,7 +360,8 @@ public sealed class RabbitMqSettingsTests : IDisposable
         static Dictionary<string, string> Of(string name, string value) =>
             ChildProcess.FirstUserVariables(new Dictionary<string, string> { [name] = value });
 
-        Of("RABBITMQ_DEFAULT_USER", "shop")["RABBITMQ_DEFAULT_USER"].ShouldBe("shop");
+        Of("RABBITMQ_DEFAULT_VHOST", "shop")["RABBITMQ_DEFAULT_VHOST"].ShouldBe("shop");
+        Should.Throw<ConfigurationException>(() => Of("RABBITMQ_DEFAULT_USER", "shop"));
         Of("RABBITMQ_DEFAULT_USER", "guest").ShouldBeEmpty();
         Of("RABBITMQ_HOST", "localhost").ShouldBeEmpty();
         Should.Throw<ConfigurationException>(() => Of("RABBITMQ_DEFAULT_PASS", "other"));
@@ -365,6 +371,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
     [Theory]
     [InlineData("auth_backends.1 = ldap", "auth_backends: RaftMQ checks logins with its own users")]
     [InlineData("auth_mechanisms.1 = EXTERNAL", "auth_mechanisms: RaftMQ cannot turn off logins with a password")]
+    [InlineData("auth_mechanisms.1 = AMQPLAIN", "or name PLAIN")]
     [InlineData("listeners.tcp = none", "listeners.tcp: RabbitMQ's configuration forbids AMQP in clear text")]
     [InlineData("default_pass = $(UNSET)", "refers to the variable UNSET, which is not set")]
     [InlineData("definitions.import_backend = https", "RaftMQ does not download definitions")]
