@@ -87,6 +87,7 @@ jobs:
       - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --streams
       - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --concurrent --programs 1000
       - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --amqp10
+      - run: scripts/compare-patterns "$RUNNER_TEMP/rabbitmq"
       - uses: actions/checkout@v5
         with:
           repository: rabbitmq/rabbitmq-delayed-message-exchange

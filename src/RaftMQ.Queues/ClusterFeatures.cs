@@ -41,6 +41,9 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether the trash takes the messages of a queue that is not durable.</summary>
     public bool TrashesTransientQueues => Version >= 5;
 
+    /// <summary>The dialect of new policies, and of the permissions that apply checks for MQTT.</summary>
+    public Dialect Dialect => Version >= 5 ? Dialect.RabbitMq : Dialect.Version4;
+
     // Version 4
 
     /// <summary>Whether long queues are packed into blocks (src/RaftMQ.Queues/README.md#packed-blocks).</summary>

@@ -15,6 +15,7 @@ global using RaftMQ.Queues.Limits;
 global using RaftMQ.Queues.Messages;
 global using RaftMQ.Queues.Operations;
 global using RaftMQ.Queues.Pages;
+global using RaftMQ.Queues.Patterns;
 global using RaftMQ.Queues.Policies;
 global using RaftMQ.Queues.Properties;
 global using RaftMQ.Queues.Results;

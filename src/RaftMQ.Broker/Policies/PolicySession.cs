@@ -4,8 +4,17 @@ namespace RaftMQ.Broker.Policies;
 
 public sealed class PolicySession(BrokerSession session)
 {
-    public async Task SetAsync(Policy policy, string? key = null) =>
+    public async Task SetAsync(Policy policy, string? key = null)
+    {
+        if (policy.Dialect != session.Features.Dialect)
+        {
+            policy = (policy with { Dialect = session.Features.Dialect }).Define(policy.Definition, out string? error)
+                ?? throw new ProblemException(
+                    Problem.Of(Reason.BadValue, error!, "this pattern needs cluster version 5, so finish the upgrade first"));
+        }
+
         await session.ExecuteAsync(new SetPolicy(policy), $"{policy.Name}", key);
+    }
 
     /// <summary>Deletes a policy or an operator policy. Throws if the policy does not exist.</summary>
     public async Task DeleteAsync(uint virtualHost, string name, bool isOperator = false, string? key = null) =>

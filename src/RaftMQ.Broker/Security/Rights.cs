@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using RaftMQ.Queues.Patterns;
 using RaftMQ.Queues.Routing;
 
 namespace RaftMQ.Broker.Security;
@@ -12,17 +12,11 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>The usual pattern for all names.</summary>
     public const string AllNames = ".*";
 
-    /// <summary>The timeout of a pattern match. A match that times out denies access.</summary>
-    private static readonly TimeSpan MatchTime = TimeSpan.FromMilliseconds(250);
+    /// <summary>Caches compiled patterns; null for a refused one. An entry ends when its pattern is garbage-collected.</summary>
+    private static readonly ConditionalWeakTable<string, NameRegex?> Compiled = [];
 
-    /// <summary>Caches compiled patterns. An entry is evicted when its pattern is garbage-collected.</summary>
-    private static readonly ConditionalWeakTable<string, Regex> Compiled = [];
-
-    /// <summary>Caches the patterns of topic permissions, with their variables replaced.</summary>
-    private static readonly ConditionalWeakTable<TopicPermission, TopicPermission> Expanded = [];
-
-    /// <summary>The same for MQTT clients. For them, a name is one level of a topic.</summary>
-    private static readonly ConditionalWeakTable<TopicPermission, TopicPermission> ExpandedForMqtt = [];
+    private static readonly ConditionalWeakTable<TopicPermission, TopicPattern> ReadPatterns = [];
+    private static readonly ConditionalWeakTable<TopicPermission, TopicPattern> WritePatterns = [];
 
     /// <summary>A monitor without permissions. A stored user of the same name does not change these rights.</summary>
     public static Rights OfMetricsPort { get; } =
@@ -53,8 +47,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     public bool HasManagementTag => Role >= UserRole.Monitor
         || UserRules.HasTag(Stored?.Tags, UserRules.Management) || UserRules.HasTag(Stored?.Tags, UserRules.Policymaker);
 
-    /// <exception cref="ArgumentException">The pattern is not a valid regular expression.</exception>
-    public static Regex Compile(string pattern) => new(pattern, RegexOptions.CultureInvariant, MatchTime);
+    private byte[] Utf8ClientId => Encoding.UTF8.GetBytes(ClientId ?? "");
 
     public string? MissingRole(UserRole role) => Role >= role ? null : $"\"{User}\" needs the role {UserRules.NameOf(role)}";
 
@@ -79,8 +72,9 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         }
 
         string name = subject.Utf8.IsEmpty ? ExchangeResponse.DefaultName : Encoding.UTF8.GetString(subject.Utf8.Span);
+        ReadOnlySpan<byte> utf8 = subject.Utf8.IsEmpty ? Encoding.UTF8.GetBytes(name) : subject.Utf8.Span;
         bool isNamed = Accounts.FindPermission(User, subject.VirtualHost) is { } permission
-            && (Matches(permission.Read, name) || Matches(permission.Write, name) || Matches(permission.Configure, name));
+            && (Matches(permission.Read, utf8) || Matches(permission.Write, utf8) || Matches(permission.Configure, utf8));
         bool isOfOthers =
             !subject.IsOfExchange && MqttQueues.IsNameOfSession(name) && owningUser != RaftMQ.Queues.Users.User.TagOf(User);
         return isNamed && !isOfOthers ? null
@@ -122,7 +116,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
             Access.Write => ("write", permission?.Write),
             _ => ("read", permission?.Read),
         };
-        if (pattern is not null && Matches(pattern, name))
+        if (pattern is not null && Matches(pattern, utf8Name.Span))
         {
             return kind == "queue" ? MissingAsDevice(new QueueName(utf8Name, virtualHost)) : null;
         }
@@ -150,7 +144,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// </summary>
     public string? MissingToBind(uint virtualHost, Utf8Text exchange, Utf8Text bindingKey)
     {
-        if (exchange != MqttTopics.Exchange || ReaderIn(virtualHost) is null || !IsDeviceIn(virtualHost))
+        if (exchange != MqttTopics.Exchange || ReaderIn(virtualHost) is not { } reader || !IsDeviceIn(virtualHost))
         {
             return MissingTopic(Access.Read, virtualHost, exchange, bindingKey);
         }
@@ -165,7 +159,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         // The key a.# also matches a.
         TopicPermission topic = Accounts.FindTopicPermission(User, virtualHost, $"{exchange}")!;
         string start = string.Join('.', words[..wildcard]);
-        bool isPermitted = wildcard > 0 && MatchesAllAfter(PatternForMqtt(topic, Access.Read), $"{start}.")
+        bool isPermitted = wildcard > 0 && reader.MatchesAllTopicsWith(Encoding.UTF8.GetBytes($"{start}."), Utf8ClientId)
             && (words[wildcard..].Any(word => word != "#") || MatchesTopic(Access.Read, topic, Utf8Text.Of(start)));
         return isPermitted ? null
             : $"{Refusal(Access.Read, topic, bindingKey)}; the key may match topics that this device may not read, "
@@ -174,7 +168,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
 
     /// <summary>
     /// The engine keeps the forbidden topics out of a session, so a filter may be wider than the permission. A filter is refused
-    /// only if it has no permitted topic, or if the engine cannot tell its topics apart.
+    /// only if it has no permitted topic.
     /// </summary>
     public string? MissingToSubscribe(uint virtualHost, Utf8Text filter)
     {
@@ -185,18 +179,12 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
             return MissingTopic(Access.Read, virtualHost, MqttTopics.Exchange, pattern);
         }
 
-        if (reader.Unsupported is { } why)
-        {
-            return $"\"{User}\" may not use wildcards, because the broker cannot apply its read pattern to each topic: {why}; "
-                + "subscribe to single topics, or ask an administrator for a simpler pattern";
-        }
-
-        return reader.MayReadSomeOf(filter, Encoding.UTF8.GetBytes(ClientId ?? "")) ? null
+        return reader.MayMatchSomeOf(filter, Utf8ClientId) ? null
             : Refusal(Access.Read, Accounts.FindTopicPermission(User, virtualHost, $"{MqttTopics.Exchange}")!, pattern);
     }
 
     /// <summary>Null if no topic permission limits what the user reads over MQTT.</summary>
-    public TopicReader? ReaderIn(uint virtualHost) =>
+    public TopicPattern? ReaderIn(uint virtualHost) =>
         HasTopicPermissions ? Accounts.FindTopicReader(RaftMQ.Queues.Users.User.TagOf(User), virtualHost) : null;
 
     public string? MissingToForward(uint virtualHost, Utf8Text exchange, Utf8Text? routingKey)
@@ -204,7 +192,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         // RabbitMQ checks no route. RaftMQ checks those to the exchange of MQTT, where topic permissions keep devices apart.
         if (!HasTopicPermissions || exchange != MqttTopics.Exchange
             || Accounts.FindTopicPermission(User, virtualHost, exchange.ToString()) is not { } topic
-            || TopicReader.IsUnlimited(topic.Write))
+            || TopicPattern.IsUnlimited(topic.Write))
         {
             return null;
         }
@@ -218,7 +206,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     {
         bool readsOnlySome = Stored is not null
             && Accounts.FindTopicPermission(User, virtualHost, $"{MqttTopics.Exchange}") is { } topic
-            && !TopicReader.IsUnlimited(topic.Read);
+            && !TopicPattern.IsUnlimited(topic.Read);
         bool readsNone =
             Role < UserRole.Operator && Missing(Access.Read, "exchange", virtualHost, MqttTopics.Exchange.Bytes) is not null;
         return Role == UserRole.Admin || !(readsOnlySome || readsNone) ? null
@@ -248,73 +236,33 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
 
     private bool MatchesTopic(Access access, TopicPermission topic, Utf8Text routingKey)
     {
+        if ((access == Access.Write ? topic.Write : topic.Read) == AllNames)
+        {
+            return true;
+        }
+
+        TopicPattern pattern = access == Access.Write
+            ? WritePatterns.GetValue(topic, static each => new TopicPattern(each, each.Write))
+            : ReadPatterns.GetValue(topic, static each => new TopicPattern(each, each.Read));
         if (ClientId is null && !(Utf8Text.Of(topic.Exchange) == MqttTopics.Exchange && IsDeviceIn(topic.VirtualHost)))
         {
-            TopicPermission ofAmqp = Expanded.GetValue(topic, static each => Expand(each, each.User, each.VirtualHostName));
-            return Matches(access == Access.Write ? ofAmqp.Write : ofAmqp.Read, $"{routingKey}");
+            return pattern.MatchesKey(routingKey.Bytes.Span);
         }
 
-        // The node must agree with the engine about what an MQTT client may read.
-        if (access == Access.Read && ReaderIn(topic.VirtualHost) is { Unsupported: null } reader)
+        long steps = 0;
+        return pattern.MatchesTopic(routingKey.Bytes.Span, Utf8ClientId, ref steps);
+    }
+
+    /// <summary>An older release may have stored a pattern that the parser refuses. Such a pattern matches nothing.</summary>
+    private static bool Matches(string pattern, ReadOnlySpan<byte> name)
+    {
+        if (pattern is AllNames or "")
         {
-            long steps = 0;
-            return reader.MayRead(routingKey.Bytes.Span, Encoding.UTF8.GetBytes(ClientId ?? ""), ref steps);
+            return pattern == AllNames;
         }
 
-        // A cache would keep a pattern for each device. A connection remembers its permitted topics anyway.
-        bool isOfAllClients =
-            !(access == Access.Write ? topic.Write : topic.Read).Contains(TopicReader.ClientIdVariable, StringComparison.Ordinal);
-        return Matches(PatternForMqtt(topic, access), $"{routingKey}", isCached: isOfAllClients);
-    }
-
-    /// <summary>In this pattern, each name is one level of a topic. A missing client id matches nothing.</summary>
-    private string PatternForMqtt(TopicPermission topic, Access access)
-    {
-        TopicPermission ofMqtt = ExpandedForMqtt.GetValue(
-            topic, static each => Expand(each, TopicReader.LevelOf(each.User), each.VirtualHostName.Replace('.', '/')));
-        return (access == Access.Write ? ofMqtt.Write : ofMqtt.Read)
-            .Replace(TopicReader.ClientIdVariable, Literal(TopicReader.LevelOf(ClientId ?? "")), StringComparison.Ordinal);
-    }
-
-    /// <summary>
-    /// Whether a pattern provably matches every key with this start. It does if a match ends within the start, and no part of the
-    /// pattern looks beyond that end.
-    /// </summary>
-    private static bool MatchesAllAfter(string pattern, string start)
-    {
-        bool looksAhead = pattern.Replace("(?:", "(", StringComparison.Ordinal).Contains("(?", StringComparison.Ordinal)
-            || pattern.Contains(@"\b", StringComparison.OrdinalIgnoreCase);
-        string open = pattern.EndsWith(".*$", StringComparison.Ordinal) && !pattern.EndsWith(@"\.*$", StringComparison.Ordinal)
-            ? pattern[..^1] : pattern;
-        return !looksAhead && Matches($"(?:{open})(?=.)", $"{start}\0", isCached: false);
-    }
-
-    /// <summary>Replaces the variables of both patterns. As in RabbitMQ, an empty pattern matches only the empty key.</summary>
-    private static TopicPermission Expand(TopicPermission topic, string user, string virtualHost)
-    {
-        return topic with { Write = Expand(topic.Write), Read = Expand(topic.Read) };
-
-        string Expand(string pattern) => pattern.Length == 0 ? "^$" : pattern
-            .Replace(TopicReader.UserVariable, Literal(user), StringComparison.Ordinal)
-            .Replace(TopicReader.VirtualHostVariable, Literal(virtualHost), StringComparison.Ordinal);
-    }
-
-    /// <summary>
-    /// Escapes a name. With its closing brace escaped, too, a name cannot contain a variable. An empty name matches nothing.
-    /// </summary>
-    private static string Literal(string name) =>
-        name.Length == 0 ? "(?!)" : Regex.Escape(name).Replace("}", @"\}", StringComparison.Ordinal);
-
-    private static bool Matches(string pattern, string name, bool isCached = true)
-    {
-        try
-        {
-            return pattern == AllNames
-                || (pattern.Length > 0 && (isCached ? Compiled.GetValue(pattern, Compile) : Compile(pattern)).IsMatch(name));
-        }
-        catch (Exception unusable) when (unusable is RegexMatchTimeoutException or ArgumentException)
-        {
-            return false;
-        }
+        long steps = 0;
+        NameRegex? regex = Compiled.GetValue(pattern, static text => RegexParser.Compile(Utf8Text.Of(text), out _));
+        return regex?.Matches(name, ref steps) == true;
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftMQ.Queues.Patterns;
 
 namespace RaftMQ.Broker.Security;
 
@@ -85,9 +86,9 @@ public static class UserRules
     /// <exception cref="ProblemException">A pattern is too long, or is not a valid regular expression.</exception>
     public static void RequirePatterns(Permission permission)
     {
-        RequirePattern("configure", permission.Configure);
-        RequirePattern("write", permission.Write);
-        RequirePattern("read", permission.Read);
+        RequirePattern("configure", permission.Configure, hasVariables: false);
+        RequirePattern("write", permission.Write, hasVariables: false);
+        RequirePattern("read", permission.Read, hasVariables: false);
     }
 
     /// <exception cref="ProblemException">The name or a pattern is not valid.</exception>
@@ -98,8 +99,8 @@ public static class UserRules
             throw Refused("exchange", "the name of the exchange is too long", $"use at most {QueueName.MaxBytes} bytes");
         }
 
-        RequirePattern("write", permission.Write);
-        RequirePattern("read", permission.Read);
+        RequirePattern("write", permission.Write, hasVariables: true);
+        RequirePattern("read", permission.Read, hasVariables: true);
     }
 
     /// <exception cref="ProblemException">The password or the hash is not allowed.</exception>
@@ -124,21 +125,26 @@ public static class UserRules
 
     internal static bool HasTag(string? tags, string tag) => tags?.Split(',').Contains(tag) == true;
 
-    private static void RequirePattern(string field, string pattern)
+    /// <summary>Why the parser refuses a pattern; null if it accepts the pattern.</summary>
+    /// <param name="hasVariables">Whether the pattern is that of a topic permission.</param>
+    internal static string? FaultOfPattern(string pattern, bool hasVariables)
+    {
+        string? error;
+        _ = hasVariables ? TopicPattern.Compile(pattern, out error) : RegexParser.Compile(Utf8Text.Of(pattern), out error);
+        return error;
+    }
+
+    private static void RequirePattern(string field, string pattern, bool hasVariables)
     {
         if (Encoding.UTF8.GetByteCount(pattern) > Permission.MaxPatternBytes)
         {
             throw Refused(field, $"the pattern for {field} is too long", $"use at most {Permission.MaxPatternBytes} bytes");
         }
 
-        try
-        {
-            Rights.Compile(pattern);
-        }
-        catch (ArgumentException wrong)
+        if (FaultOfPattern(pattern, hasVariables) is { } fault)
         {
             throw Refused(
-                field, $"the pattern for {field} is not a regular expression: {wrong.Message.TrimEnd('.')}",
+                field, $"the pattern for {field} is not a regular expression that RaftMQ supports: {fault}",
                 "write for example .* for all names, or ^orders for those that begin with orders");
         }
     }

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Patterns;
+
 namespace RaftMQ.Http.Management;
 
 /// <summary>
@@ -9,6 +11,10 @@ internal sealed class ListQuery
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 500;
     private const int MaxColumns = 64;
+    private const int MaxPatternCharacters = 512;
+
+    /// <summary>The steps of <see cref="Work"/> for which a pattern may match the names of one list: about 250 ms.</summary>
+    private const long MaxPatternSteps = 5_000_000;
 
     /// <summary>
     /// The maximum length of a sort key; longer values are cut. Any name fits. The limit is needed because all sort keys are in
@@ -62,7 +68,17 @@ internal sealed class ListQuery
         }
 
         await ApiRequest.Of(context).ReserveResponseAsync();
-        return new NamePattern(_name).Matches;
+        if (_name.Length > MaxPatternCharacters)
+        {
+            throw RefusedPattern("is too long", $"use at most {MaxPatternCharacters} characters");
+        }
+
+        NameRegex regex = RegexParser.Compile(Utf8Text.Of(_name), out string? error, new RegexSyntax { IgnoresCase = true })
+            ?? throw RefusedPattern(
+                $"is not a regular expression that RaftMQ supports: {error}", "correct it, or leave out use_regex");
+        long steps = 0;
+        return name => steps <= MaxPatternSteps ? regex.Matches(Encoding.UTF8.GetBytes(name), ref steps)
+            : throw RefusedPattern("needs too much time for this list", "use a simpler one");
     }
 
     /// <summary>Puts items into the order that the client wants.</summary>
@@ -162,6 +178,9 @@ internal sealed class ListQuery
 
     private static ProblemException Refused(string name, string why) =>
         new(Problem.Of(Reason.BadValue, $"the parameter {name} is wrong", why));
+
+    private static ProblemException RefusedPattern(string why, string advice) =>
+        new(Problem.Of(Reason.BadValue, $"the pattern in the parameter \"name\" {why}", advice));
 
     private readonly record struct SortKey(double? Number, string? Text);
 }

@@ -37,6 +37,11 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>Whether this is an operator policy. It applies in addition to a normal policy, and caps the limits.</summary>
     public bool IsOperator { get; init; }
 
+    /// <summary>
+    /// A policy keeps the dialect in which it was set. So an upgrade changes the policy of no queue, which could drop messages.
+    /// </summary>
+    public Dialect Dialect { get; init; }
+
     /// <summary>The keys and values as the client wrote them.</summary>
     public FieldTable Definition { get; private init; }
 
@@ -110,7 +115,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         NameRegex? regex = null;
         if (error is null && exactName is null)
         {
-            regex = RegexParser.Compile(Pattern, out string? reason);
+            regex = RegexParser.Compile(Pattern, out string? reason, new RegexSyntax(Dialect));
             error = regex is null ? $"the pattern {Pattern} is refused as a regular expression: {reason}" : null;
         }
 
@@ -171,7 +176,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         int Reach(RabbitKey key) => BitOperations.PopCount((uint)(key.PolicyTypes & TargetsOf(Scope)));
     }
 
-    /// <summary>Policies are equal if they are stored as the same bytes.</summary>
+    /// <summary>Policies are equal if a client has written them alike. The <see cref="Dialect"/> does not count.</summary>
     public bool Equals(Policy? other) => other is not null && Identity.Equals(other.Identity);
 
     public override int GetHashCode() => Identity.GetHashCode();
@@ -194,7 +199,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         writer.Bytes(Pattern.Bytes.Span);
         writer.SignedNumber(Priority);
         writer.Number((long)Scope);
-        writer.Flag(IsOperator);
+        writer.Flags(IsOperator, Dialect == Dialect.RabbitMq);
         writer.Table(Definition);
     }
 
@@ -205,10 +210,9 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
             reader.Text().Copy(),
             new Utf8Text(reader.Bytes((int)reader.Number(MaxPatternBytes))).Copy(),
             reader.SignedNumber(),
-            (PolicyScope)reader.Number((long)PolicyScope.Streams))
-        {
-            IsOperator = reader.Flag(),
-        };
+            (PolicyScope)reader.Number((long)PolicyScope.Streams));
+        (bool isOperator, bool isOfRabbitMq) = reader.Flags();
+        head = head with { IsOperator = isOperator, Dialect = isOfRabbitMq ? Dialect.RabbitMq : Dialect.Version4 };
         Policy? policy = head.Define(reader.Table(MaxDefinitionBytes), out _);
         reader.Require(policy is not null);
         return policy ?? head;

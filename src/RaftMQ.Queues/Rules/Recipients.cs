@@ -22,7 +22,7 @@ internal sealed class Recipients(EngineState state, RequestScope scope, Arrivals
 
     /// <summary>Whether the client of a session may read a topic.</summary>
     public bool MayRead(Queue session, Utf8Text routingKey, ref long steps) => !IsOfDeletedUser(session)
-        && (ReaderOf(session)?.MayRead(routingKey.Bytes.Span, MqttQueues.Utf8ClientIdOf(session.Name), ref steps) ?? true);
+        && (ReaderOf(session)?.MatchesTopic(routingKey.Bytes.Span, MqttQueues.Utf8ClientIdOf(session.Name), ref steps) ?? true);
 
     /// <summary>Removes the queues from a route whose clients do not want a message, or may not read it.</summary>
     /// <param name="targets">Sorted by id.</param>
@@ -238,8 +238,9 @@ internal sealed class Recipients(EngineState state, RequestScope scope, Arrivals
     /// </summary>
     private bool IsOfDeletedUser(Queue session) => session.Claim!.IsOfStoredUser && !state.Accounts.HasUser(session.OwningUser);
 
-    private TopicReader? ReaderOf(Queue session) =>
-        state.Accounts.HasTopicReaders ? state.Accounts.FindTopicReader(session.OwningUser, session.Host.Id) : null;
+    private TopicPattern? ReaderOf(Queue session) => state.Accounts.HasTopicReaders
+        ? state.Accounts.FindTopicReader(session.OwningUser, session.Host.Id)?.In(state.Features)
+        : null;
 }
 
 /// <summary>What <see cref="Recipients"/> must know of a message.</summary>

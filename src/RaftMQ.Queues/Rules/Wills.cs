@@ -139,7 +139,8 @@ internal sealed class Wills(EngineState state, RequestScope scope, Arrivals arri
 
         long steps = 0;
         Utf8Text routingKey = queue.Messages.OriginOf(will.Position, will.Message)!.RoutingKey;
-        bool mayPublish = state.Accounts.MayPublish(session.OwningUser, session.Name, routingKey, ref steps);
+        bool mayPublish =
+            state.Accounts.MayPublish(session.OwningUser, session.Name, routingKey, state.Features.Dialect, ref steps);
         scope.Work += steps;
         return !mayPublish;
     }

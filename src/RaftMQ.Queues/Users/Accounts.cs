@@ -73,7 +73,7 @@ public sealed record Accounts
     private RecordSet<Token> TokensByUser { get; init; } = new(HashSeeds.Token);
 
     /// <summary>The users of <see cref="TopicSet"/> who may read only some topics of MQTT, by their tags; derived.</summary>
-    private ImmutableDictionary<(ulong User, uint VirtualHost), TopicReader> Readers { get; init; } = [];
+    private ImmutableDictionary<(ulong User, uint VirtualHost), TopicPattern> Readers { get; init; } = [];
 
     /// <summary>The names of the users in <see cref="UserSet"/>, by their tags; derived.</summary>
     private ImmutableDictionary<ulong, string> Tags { get; init; } = [];
@@ -85,8 +85,8 @@ public sealed record Accounts
 
     /// <summary>Null if no topic permission limits what the user reads over MQTT. Allocates nothing.</summary>
     /// <param name="user">A tag from <see cref="User.TagOf"/>.</param>
-    public TopicReader? FindTopicReader(ulong user, uint virtualHost) =>
-        Readers.TryGetValue((user, virtualHost), out TopicReader? reader) ? reader : null;
+    public TopicPattern? FindTopicReader(ulong user, uint virtualHost) =>
+        Readers.TryGetValue((user, virtualHost), out TopicPattern? reader) ? reader : null;
 
     /// <summary>Whether the cluster has an administrator, and would have none if these users lost the role.</summary>
     public bool AreLastAdmins(IReadOnlyCollection<string> users, AdminGuard guard)
@@ -124,11 +124,11 @@ public sealed record Accounts
     internal bool HasUser(ulong tag) => Tags.ContainsKey(tag);
 
     /// <summary>
-    /// Whether a user exists, and may publish a topic of MQTT. A pattern that the engine cannot evaluate allows the topic.
+    /// Whether a user exists, and may publish a topic of MQTT. A refused pattern allows nothing; in version 4, it allows all.
     /// </summary>
     /// <param name="session">The queue of the client's session.</param>
     /// <param name="steps">Is raised by the <see cref="Work"/> of the check.</param>
-    internal bool MayPublish(ulong tag, QueueName session, Utf8Text routingKey, ref long steps)
+    internal bool MayPublish(ulong tag, QueueName session, Utf8Text routingKey, Dialect dialect, ref long steps)
     {
         if (!Tags.TryGetValue(tag, out string? name))
         {
@@ -139,8 +139,9 @@ public sealed record Accounts
         {
             string pattern = FindPermission(name, session.VirtualHost)?.Write ?? "";
             steps += pattern.Length * Work.Visit;
-            NameRegex? regex = RegexParser.Compile(Utf8Text.Of(pattern), out _);
-            if (pattern.Length == 0 || regex?.Matches(MqttTopics.Exchange.Bytes.Span, ref steps) == false)
+            NameRegex? regex = RegexParser.Compile(Utf8Text.Of(pattern), out _, new RegexSyntax(dialect));
+            if (pattern.Length == 0
+                || !(regex?.Matches(MqttTopics.Exchange.Bytes.Span, ref steps) ?? dialect == Dialect.Version4))
             {
                 return false;
             }
@@ -151,10 +152,9 @@ public sealed record Accounts
             return true;
         }
 
-        // Both patterns of a topic permission have the same variables.
         steps += topic.Write.Length * Work.Visit;
-        var writer = new TopicReader(topic with { Read = topic.Write });
-        return writer.MayRead(routingKey.Bytes.Span, MqttQueues.Utf8ClientIdOf(session), ref steps);
+        var writer = new TopicPattern(topic, topic.Write, dialect);
+        return writer.MatchesTopic(routingKey.Bytes.Span, MqttQueues.Utf8ClientIdOf(session), ref steps);
     }
 
     internal Accounts With(User user) => this with
@@ -173,8 +173,8 @@ public sealed record Accounts
     {
         TopicSet = TopicSet.With(KeyOf(topic.User, topic.VirtualHost, topic.Exchange), topic),
         UsersWithTopics = UsersWithTopics.Add(topic.User),
-        Readers = IsOfMqtt(topic) && !TopicReader.IsUnlimited(topic.Read)
-            ? Readers.SetItem(ReaderOf(topic), new TopicReader(topic))
+        Readers = IsOfMqtt(topic) && !TopicPattern.IsUnlimited(topic.Read)
+            ? Readers.SetItem(ReaderOf(topic), new TopicPattern(topic, topic.Read))
             : WithoutReader(Readers, topic),
     };
 
@@ -225,8 +225,8 @@ public sealed record Accounts
 
     private static (ulong, uint) ReaderOf(TopicPermission topic) => (User.TagOf(topic.User), topic.VirtualHost);
 
-    private static ImmutableDictionary<(ulong, uint), TopicReader> WithoutReader(
-        ImmutableDictionary<(ulong, uint), TopicReader> readers, TopicPermission topic) =>
+    private static ImmutableDictionary<(ulong, uint), TopicPattern> WithoutReader(
+        ImmutableDictionary<(ulong, uint), TopicPattern> readers, TopicPermission topic) =>
         IsOfMqtt(topic) ? readers.Remove(ReaderOf(topic)) : readers;
 
     private static string KeyOf(Token token) => $"{token.User}\n{token.Id}";

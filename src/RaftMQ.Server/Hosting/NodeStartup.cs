@@ -65,6 +65,7 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
         }
 
         LogComplete(logger);
+        ReportChangedPatterns(broker);
     }
 
     /// <summary>Whether a problem ends by itself, for example after an election.</summary>

@@ -83,6 +83,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await SendRefusableAsync(new HostClient(cluster, node, "drops"));
         await MatchBytesAndPurgeAsync(new HostClient(cluster, node, "options"));
         await PublishWithOptionsAsync(new HostClient(cluster, node, "options"), $"options-{_retries}");
+        await SetPoliciesAsync(new HostClient(cluster, node, "options"));
         await PackManyPrioritiesAsync(new HostClient(cluster, node, "options"));
         await MqttDevices.LeaveSessionOfMqtt3Async(cluster.MachineOf(node), $"meter-{_retries}");
         await hashes.UntilComparedAsync();
@@ -272,6 +273,16 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         }
 
         await channel.QueuePurgeAsync("transient");
+        await hashes.UntilComparedAsync();
+    }
+
+    /// <summary>The version decides which dialect a policy gets. An old node cannot read a policy with the new one.</summary>
+    private async Task SetPoliciesAsync(HostClient client)
+    {
+        await client.SendAsync("PUT queues/%C3%BCber");
+        object settings = new { maxMessages = 9 };
+        await client.SendAsync("PUT policies/word", new { pattern = @"^\w.ber$", settings });
+        await client.SendAsync("PUT policies/quoted", new { pattern = @"^\Qa.b\E", settings }, mayBeRefused: true);
         await hashes.UntilComparedAsync();
     }
 

@@ -131,13 +131,13 @@ public sealed class TopicPermissionTests : MqttTest
     }
 
     [Fact]
-    public async Task A_pattern_that_the_engine_cannot_match_permits_single_topics_but_no_wildcards()
+    public async Task A_stored_pattern_that_is_refused_today_permits_no_topic()
     {
         Device device = await LogInAsync("anna", @"^(\w+)\.\1$", NoReasons);
 
         await device.SendAsync("82 [ 0001 00 'a/a' 00 'a/b' 00 'a/+' 00 '#' 00 ]");
 
-        await device.ExpectAsync("90 [ 0001 00 00 87 87 87 ]");
+        await device.ExpectAsync("90 [ 0001 00 87 87 87 87 ]");
     }
 
     [Fact]

@@ -24,7 +24,7 @@ internal sealed class RandomMqtt(RandomChoices random, RandomTopology topology, 
     private static readonly string[] Users = ["a", "a", "a", "a.b"];
 
     private static readonly string[] ReadPatterns =
-        [".*", "^a([.]|$)", "^{username}([.]|$)", "^(?!a[.]b)", "^b$|{client_id}$", "^$"];
+        [".*", "^a([.]|$)", "^{username}([.]|$)", "^(?!a[.]b)", "^b$|{client_id}$", "^$", @"^(a)\1", @"^\Qa.b\E"];
 
     /// <summary>Only the first of these names has a client id.</summary>
     private static readonly string[] SessionNames = ["mqtt-subscription-bqos1", "s", "s", "sb"];

@@ -1,6 +1,7 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Patterns;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
@@ -18,6 +19,19 @@ public sealed class PolicyTests
     private const string ToDead = "dead-letter-exchange= dead-letter-routing-key=dead";
 
     private readonly TestEngine _engine = new();
+
+    [Theory]
+    [InlineData(Dialect.Version4, null)]
+    [InlineData(Dialect.RabbitMq, 3L)]
+    public void A_stored_policy_keeps_its_dialect(Dialect dialect, long? maxMessages)
+    {
+        var head = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of(@"^\w"), 0, All) { Dialect = dialect };
+        _engine.Do(new SetPolicy(head.Define(Written.Table("max-length=3"), out _)!));
+
+        _engine.Do(new DeclareQueue(QueueName.Of("ü"), Written.Queue(Classic)));
+
+        _engine.Engine.FindQueue(QueueName.Of("ü"))!.Settings.MaxMessages.ShouldBe(maxMessages);
+    }
 
     [Theory]
     [InlineData(ToDead, "max-length=3", 7, 0)]

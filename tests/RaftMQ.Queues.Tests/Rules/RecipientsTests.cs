@@ -11,7 +11,7 @@ namespace RaftMQ.Queues.Tests.Rules;
 /// <summary>Which messages a session gets, where the random histories rarely or never come.</summary>
 public sealed class RecipientsTests
 {
-    private readonly TestEngine _test = new();
+    private TestEngine _test = new();
 
     [Fact]
     public void The_session_of_a_deleted_user_gets_nothing_more()
@@ -69,6 +69,24 @@ public sealed class RecipientsTests
         _test.Do(new CopyRetained(1, Utf8Text.Of("#"), 1_000));
 
         _test.Bodies(QueueOf("d")).ShouldBe(["own"]);
+    }
+
+    [Theory]
+    [InlineData(@"^(a)\1$", "aa a.b ü", "")]
+    [InlineData(@"^\Qa.b\E$", "aa a.b ü", "a.b")]
+    [InlineData(@"^\w", "aa a.b", "aa a.b ü")]
+    public void The_cluster_version_decides_how_apply_reads_a_pattern(string read, string inVersion4, string inVersion5)
+    {
+        _test = new TestEngine(4);
+        Limit(read);
+        Subscribe("d", 1);
+        string[] keys = ["aa", "a.b", "ü"];
+
+        Array.ForEach(keys, key => _test.Do(Message(key.Replace('.', '/'), key)));
+        _test.SetVersion(5);
+        Array.ForEach(keys, key => _test.Do(Message(key.Replace('.', '/'), key)));
+
+        string.Join(' ', _test.Bodies(QueueOf("d"))).ShouldBe($"{inVersion4} {inVersion5}".Trim());
     }
 
     private void Limit(string read)

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Patterns;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
@@ -36,7 +37,7 @@ internal sealed class ModelRecipients(ModelEngine engine)
 
     public bool MayWrite(ModelQueue session, Utf8Text routingKey) =>
         _writePatterns.GetValueOrDefault((session.OwningUser, session.Name.VirtualHost)) is { } pattern
-        && Regex.IsMatch("amq.topic", pattern) && IsPermitted(session, routingKey, permission => permission.Write);
+        && Matches("amq.topic", pattern) && IsPermitted(session, routingKey, permission => permission.Write);
 
     public bool MayRead(ModelQueue session, Utf8Text routingKey) =>
         (!session.Claim!.NeedsAccount || HasUser(session.OwningUser))
@@ -116,9 +117,22 @@ internal sealed class ModelRecipients(ModelEngine engine)
 
     private bool IsPermitted(ModelQueue session, Utf8Text routingKey, Func<TopicPermission, string> patternOf) =>
         _permissions.GetValueOrDefault((session.OwningUser, session.Name.VirtualHost)) is not { } permission
-        || Regex.IsMatch($"{routingKey}", patternOf(permission)
+        || Matches($"{routingKey}", patternOf(permission)
             .Replace("{username}", LevelOf(permission.User), StringComparison.Ordinal)
             .Replace("{client_id}", LevelOf(MqttQueues.ClientIdOf(session.Name)), StringComparison.Ordinal));
+
+    /// <summary>The model knows two constructs that version 4 refuses: a backreference, and quoted text.</summary>
+    private bool Matches(string name, string pattern)
+    {
+        bool hasBackreference = pattern.Contains(@"\1", StringComparison.Ordinal);
+        if (engine.Features.Dialect == Dialect.Version4)
+        {
+            return hasBackreference || pattern.Contains(@"\Q", StringComparison.Ordinal) || Regex.IsMatch(name, pattern);
+        }
+
+        return !hasBackreference
+            && Regex.IsMatch(name, Regex.Replace(pattern, @"\\Q(.*?)\\E", quoted => Regex.Escape(quoted.Groups[1].Value)));
+    }
 
     private static bool Takes(ModelQueue session, int qos, bool isTransient) => session.Owner != 0 || (qos > 0 && !isTransient);
 

@@ -61,10 +61,10 @@ internal static class AclPattern
     private static string[] LevelsOf(AclRule rule, string user)
     {
         string[] parts = rule.IsPattern ? rule.Filter.Split("%c") : [rule.Filter];
-        string name = user == UserRules.DeviceDefaults ? TopicReader.UserVariable : Escape(user);
+        string name = user == UserRules.DeviceDefaults ? TopicPattern.UserVariable : Escape(user);
         IEnumerable<string> texts =
             parts.Select(part => rule.IsPattern ? string.Join(name, part.Split("%u").Select(Escape)) : Escape(part));
-        return string.Join(TopicReader.ClientIdVariable, texts).Split('\n');
+        return string.Join(TopicPattern.ClientIdVariable, texts).Split('\n');
     }
 
     /// <summary>Turns a part of a filter into a regular expression for routing keys. A line break ends each level.</summary>

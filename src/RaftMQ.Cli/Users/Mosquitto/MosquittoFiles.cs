@@ -230,7 +230,7 @@ internal sealed class MosquittoFiles(string host, IReadOnlyList<UserResponse> ex
         {
             string pattern = AclPattern.Of(name, rules, access);
             bool fits = Encoding.UTF8.GetByteCount(pattern) <= Permission.MaxPatternBytes
-                && (access == AclAccess.Write || new TopicReader(new(name, 0, "", "", pattern)).Unsupported is null);
+                && TopicPattern.Compile(pattern, out _) is not null;
             topics[verb] = fits ? pattern : "";
             if (!fits)
             {

@@ -182,12 +182,13 @@ public sealed class PermissionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_empty_pattern_and_one_that_takes_too_long_permit_nothing()
+    public async Task An_empty_pattern_permits_nothing_and_one_that_would_backtrack_gets_its_exact_result()
     {
         await _node.PermitAsync("shop", "^(a|a?)+(?=b)b$|c", "", "");
 
         (await Shop.Post("/v1/queues/shop.orders/receive")).Status.ShouldBe(403);
-        (await Shop.Put($"/v1/queues/{new string('a', 200)}c")).Status.ShouldBe(403);
+        (await Shop.Put($"/v1/queues/{new string('a', 200)}d")).Status.ShouldBe(403);
+        (await Shop.Put($"/v1/queues/{new string('a', 200)}c")).Status.ShouldBe(201);
         (await Shop.Put("/v1/queues/ab")).Status.ShouldBe(201);
     }
 

@@ -249,40 +249,44 @@ public sealed class ManagementApiTests
         await using Service service = await Service.StartAsync(new EngineLimits());
         service.Login = "guest:guest";
         await service.Put("/api/queues/%2F/a");
-        string[] patterns =
-            ["(.{0,30}a.{0,30}){30}x", "(z?){20000000}", "(((z?){50}){50,}){1,50}", "(a?){2,}?", "(a?)+?", "(?x)a", "("];
+        (string, string)[] patterns =
+        [
+            ("(.{0,30}a.{0,30}){30}x", "too large"), ("(z?){20000000}", "too large"), ("(((z?){50}){50,}){1,50}", "too large"),
+            ("(?x)a", "(?x is not supported"), ("(", "a ( has no )"),
+        ];
 
-        foreach (string pattern in patterns)
+        foreach ((string pattern, string why) in patterns)
         {
             Reply reply = await service.Get($"/api/queues?use_regex=true&name={Uri.EscapeDataString(pattern)}");
 
             reply.Status.ShouldBe(400, pattern);
-            reply.Body.ShouldContain(pattern == "(" ? "not a regular expression" : "not allowed");
+            reply.Body.ShouldContain(why);
         }
     }
 
-    [SlowTheory]
-    [InlineData("(a|a?)+[^a-z0-9]", 1)]
-    [InlineData("^.*a.*a.*a[^a-z0-9]", 500)]
-    public async Task A_costly_pattern_for_a_list_is_refused(string pattern, int queues)
+    [SlowFact]
+    public async Task A_costly_pattern_for_a_list_is_refused()
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
         service.Login = "guest:guest";
-        for (int i = 0; i < queues; i++)
+        for (int i = 0; i < 80; i++)
         {
-            await service.Put($"/api/queues/%2F/{new string('a', 120)}{i}");
+            await service.Put($"/api/queues/%2F/{new string('a', 250)}{i}");
         }
 
-        Reply reply = await service.Get($"/api/queues?use_regex=true&name={Uri.EscapeDataString(pattern)}");
+        Reply reply = await service.Get($"/api/queues?use_regex=true&name={Uri.EscapeDataString("(a?){1000}-")}");
 
         reply.Status.ShouldBe(400);
-        reply.Body.ShouldContain("250");
+        reply.Body.ShouldContain(Wording.Of("needs too much time for this list"));
+        (await service.Get($"/api/queues?use_regex=true&name={Uri.EscapeDataString("(a|a?)+[^a-z0-9]")}"))
+            .ShouldRespond(200, "[]");
     }
 
     [Theory]
     [InlineData("^(?:orders|shard)-")]
     [InlineData(@"(?i)^Shard-\d{2}$")]
     [InlineData(".*?-07")]
+    [InlineData(@"^(?!other)\w+?-[[:digit:]]{1,255}(?<!\.dlq)$")]
     public async Task A_usual_pattern_filters_a_list(string pattern)
     {
         await using Service service = await Service.StartAsync(new EngineLimits());

@@ -5,6 +5,7 @@ using RaftMQ.Queues.Events;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Patterns;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Routing;
@@ -88,7 +89,9 @@ public sealed class ReleasedEntryTests
         new Bind(Host, Exchange: Name, Target, RoutingKey: Key) { Removes = true, Session = 2 },
         new CreateVirtualHost(Name) { DefaultQueueType = QueueType.Quorum, Description = "text", Tags = "a,b" },
         new DeleteVirtualHost(Name) { IfEmpty = true },
-        new SetPolicy(new Policy(Host, Name, Pattern: Key, Priority: -3, PolicyScope.QuorumQueues) { IsOperator = true }
+        new SetPolicy(new Policy(Host, Name, Pattern: Key, Priority: -3, PolicyScope.QuorumQueues)
+            { IsOperator = true, Dialect = Dialect.Version4 }.Define(FieldTable.Of([new("max-length", 9L)]), out _)!),
+        new SetPolicy(new Policy(Host, Name, Pattern: Key, Priority: 0, PolicyScope.All)
             .Define(FieldTable.Of([new("max-length", 9L)]), out _)!),
         new DeletePolicy(Host, Name) { IsOperator = true },
         new SetUser("zoë", UserCondition.IfNew) { Role = UserRole.Operator, PasswordHash = "hash", Tags = "tag", Limits = Quota },

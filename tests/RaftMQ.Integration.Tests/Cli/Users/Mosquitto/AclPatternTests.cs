@@ -22,15 +22,16 @@ public sealed class AclPatternTests
         for (int round = 0; round < 400; round++)
         {
             (string user, AclRule[] rules) = (random.GetItems(Users, 1)[0], RulesOf(random));
-            var reader = new TopicReader(new(user, 0, "amq.topic", "", AclPattern.Of(user, rules, AclAccess.Read)));
+            string read = AclPattern.Of(user, rules, AclAccess.Read);
+            var reader = new TopicPattern(new(user, 0, "amq.topic", "", read), read);
             string write = AclPattern.Of(user, rules, AclAccess.Write).Replace("{client_id}", "c/1");
-            reader.Unsupported.ShouldBeNull();
+            TopicPattern.Compile(read, out string? error).ShouldNotBeNull(error);
             foreach (string topic in Enumerable.Range(0, 100).Select(_ => Join(random, Levels)).Where(each => each.Length > 0))
             {
                 long steps = 0;
                 Utf8Text key = MqttTopics.SwapSeparators(Utf8Text.Of(topic));
                 string context = $"{user} {topic} {string.Join(' ', rules.AsEnumerable())}";
-                bool mayRead = reader.MayRead(key.Bytes.Span, Encoding.UTF8.GetBytes(ClientId), ref steps);
+                bool mayRead = reader.MatchesTopic(key.Bytes.Span, Encoding.UTF8.GetBytes(ClientId), ref steps);
                 mayRead.ShouldBe(Permits(rules, user, topic, AclAccess.Read), context);
                 (write.Length > 0 && Regex.IsMatch($"{key}", write))
                     .ShouldBe(Permits(rules, user, topic, AclAccess.Write), context);

@@ -1,12 +1,14 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
-using RaftMQ.Queues.Policies;
+using RaftMQ.Queues.Patterns;
 
-namespace RaftMQ.Queues.Tests.Policies;
+namespace RaftMQ.Queues.Tests.Patterns;
 
 public sealed class NameRegexTests
 {
+    private static readonly RegexSyntax WithVariables = new() { Variables = ["{u}", "{v}", "{c}"] };
+
     [Theory]
     [InlineData(@"^celeryev\.", "celeryev.1", "celeryev-1")]
     [InlineData(@"^(?!amq\.).*", "jobs", "amq.gen-1")]
@@ -21,7 +23,10 @@ public sealed class NameRegexTests
     [InlineData("^[]a]{,2}$", "]{,2}", "a")]
     [InlineData(@"^(?<name>\x41)\b", "A.", "AB")]
     [InlineData("^..$", "ü", "üü")]
-    [InlineData(@"^\w", "u", "ü")]
+    [InlineData(@"^\w+$", "u", "ü")]
+    [InlineData(@"^\Qa.b\E+$", "a.bb", "axb")]
+    [InlineData(@"^(?P<name>a)\_", "a_", "a-")]
+    [InlineData("^a$", "a\n", "a\n\n")]
     public void A_pattern_means_what_it_means_in_RabbitMQ(string pattern, string matching, string other) =>
         (Matches(pattern, matching), Matches(pattern, other)).ShouldBe((true, false));
 
@@ -46,6 +51,25 @@ public sealed class NameRegexTests
         RegexParser.Compile(Utf8Text.Of(pattern), out string? error).ShouldBeNull();
         error.ShouldNotBeNullOrEmpty();
     }
+
+    [Theory]
+    [InlineData(@"(a)\1", @"\1")]
+    [InlineData("(?>a)", "(?>")]
+    [InlineData("(*UTF8)a", "(*U")]
+    [InlineData("[[:name:]]", "[:name:]")]
+    [InlineData("[{u}]", "{u}")]
+    [InlineData(@"\{u}", "{u}")]
+    [InlineData(@"\Q{u}\E", "{u}")]
+    [InlineData("{u}+", "{u}")]
+    [InlineData("(?i){c}", "{c}")]
+    public void A_refusal_names_the_construct(string pattern, string construct)
+    {
+        RegexParser.Compile(Utf8Text.Of(pattern), out string? error, WithVariables).ShouldBeNull();
+        error.ShouldNotBeNull().ShouldContain(construct);
+    }
+
+    [Fact]
+    public void A_name_that_is_too_long_matches_nothing() => Matches("a$", new string('a', 256)).ShouldBeFalse();
 
     [Fact]
     public void Random_patterns_match_the_same_names_as_in_dotnet()
@@ -78,7 +102,7 @@ public sealed class NameRegexTests
     public void A_variable_matches_as_its_escaped_value_does_in_dotnet()
     {
         var random = new Random(3);
-        string[] pieces = ["{u}", "{u}", "{c}", "{c}?", "({u}|b)", "(?!{u})", "(?<={c})", "({c})+", "a", ".", ".*", "^", "$"];
+        string[] pieces = ["{u}", "{u}", "{c}", "({c})?", "({u}|b)", "(?!{u})", "(?<={c})", "({c})+", "a", ".", ".*", "^", "$"];
         int matches = 0;
         for (int i = 0; i < 20_000; i++)
         {
@@ -88,7 +112,7 @@ public sealed class NameRegexTests
                 name, pattern.Replace("{u}", $"(?:{Regex.Escape(user)})").Replace("{c}", $"(?:{Regex.Escape(client)})"));
             long steps = 0;
 
-            RegexParser.Compile(Utf8Text.Of(pattern), out string? error, "{u}", "{v}", "{c}").ShouldNotBeNull(error)
+            RegexParser.Compile(Utf8Text.Of(pattern), out string? error, WithVariables).ShouldNotBeNull(error)
                 .Matches(Bytes(name), ref steps, new RegexValues(Bytes(user), default, Bytes(client)))
                 .ShouldBe(isMatch, $"{pattern} with {user} and {client}, and {name}");
             matches += isMatch ? 1 : 0;

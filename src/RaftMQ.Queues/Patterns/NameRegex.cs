@@ -1,11 +1,11 @@
-namespace RaftMQ.Queues.Policies;
+namespace RaftMQ.Queues.Patterns;
 
 /// <summary>
-/// The regular expression of a policy or a topic permission, as a finite automaton (Thompson 1968). As in RabbitMQ, the
+/// The regular expression of a permission, a policy or a list, as a finite automaton (Thompson 1968). As in RabbitMQ, the
 /// expression matches bytes, anywhere in the name. A match visits each state at most once for each byte, keeps no cache, and
-/// counts its visits. So the cost is bounded, and the same on every node (src/RaftMQ.Queues/README.md#settings).
+/// counts its visits. So the cost is bounded, and the same on every node (src/RaftMQ.Queues/README.md#patterns).
 /// </summary>
-internal sealed class NameRegex
+public sealed class NameRegex
 {
     /// <summary>
     /// The maximum number of states of the automaton. Each byte or class in the pattern is one state; <c>{n}</c> repeats states.
@@ -34,7 +34,7 @@ internal sealed class NameRegex
     /// <summary>Whether a match can only begin at the start of the name.</summary>
     private readonly bool _isAnchored;
 
-    public NameRegex(RegexState[] states, (int Entry, bool IsForward)[] programs)
+    internal NameRegex(RegexState[] states, (int Entry, bool IsForward)[] programs)
     {
         (_states, _programs) = (states, programs);
         _isAnchored = IsAnchored(programs[^1].Entry);
@@ -46,9 +46,14 @@ internal sealed class NameRegex
     /// <summary>The maximum number of <see cref="Work"/> steps that a match takes.</summary>
     public int MaxWork => 1 + ((States + _programs.Length) * (QueueName.MaxBytes + 2) / VisitsPerStep);
 
-    /// <summary>Whether the pattern matches a part of a name of at most 255 bytes.</summary>
+    /// <summary>Whether the pattern matches a part of a name. False for more than 255 bytes, which no valid name has.</summary>
     public bool Matches(ReadOnlySpan<byte> name, ref long steps, scoped RegexValues values = default)
     {
+        if (name.Length > QueueName.MaxBytes)
+        {
+            return false;
+        }
+
         Span<Bits> ends = stackalloc Bits[_programs.Length];
         Span<int> scratch = stackalloc int[(4 * States) + 2];
         var match = new Match(this, name, values, ends, scratch, stackalloc Bits[_variables.Length]);
@@ -92,6 +97,57 @@ internal sealed class NameRegex
         return false;
     }
 
+    /// <summary>
+    /// Whether the pattern provably matches every name of one line that begins with a prefix. It does if a match ends within the
+    /// prefix, or gets to a final <c>.*$</c> there, and passes no state that looks at other bytes.
+    /// </summary>
+    public bool MatchesAllNamesWith(ReadOnlySpan<byte> prefix, scoped RegexValues values = default)
+    {
+        HashSet<(int State, int Position)> seen = [];
+        var waiting = new Stack<(int State, int Position)>(
+            Enumerable.Range(0, prefix.Length + 1).Select(position => (_programs[^1].Entry, position)));
+        while (waiting.TryPop(out (int State, int Position) at))
+        {
+            RegexState state = _states[at.State];
+            if (state.Kind == StateKind.Accept || IsRestOfLine(at.State))
+            {
+                return true;
+            }
+
+            if (seen.Add(at) && BytesSurelyRead(state, prefix, at.Position, values) is { } length)
+            {
+                waiting.Push((state.Next, at.Position + length));
+                if (state.Kind == StateKind.Split)
+                {
+                    waiting.Push((state.Other, at.Position));
+                }
+            }
+        }
+
+        return false;
+    }
+
+    /// <returns>Null unless the state can be passed, however the name goes on after <paramref name="prefix"/>.</returns>
+    private static int? BytesSurelyRead(in RegexState state, ReadOnlySpan<byte> prefix, int position, scoped RegexValues values)
+    {
+        ReadOnlySpan<byte> value = state.Kind == StateKind.Variable ? values[state.Other] : default;
+        return state.Kind switch
+        {
+            StateKind.Split => 0,
+            StateKind.Start when position == 0 => 0,
+            StateKind.Byte when position < prefix.Length && state.Bytes.Has(prefix[position]) => 1,
+            StateKind.Variable when !value.IsEmpty && prefix[position..].StartsWith(value) => value.Length,
+            _ => null,
+        };
+    }
+
+    /// <summary>Whether a state begins the <c>.*$</c> with which the pattern ends.</summary>
+    private bool IsRestOfLine(int index) => _states[index] is { Kind: StateKind.Split } loop
+        && _states[loop.Other] is { Kind: StateKind.Byte } any && any.Next == index
+        && default(Bits).Union(any.Bytes.Union(Bits.Of("\n\n")), inverts: true).IsEmpty
+        && _states[loop.Next] is { Kind: StateKind.End or StateKind.EndOfLastLine } end
+        && _states[end.Next].Kind == StateKind.Accept;
+
     /// <returns>Null if the state cannot be passed, however the name goes on after <paramref name="rest"/>.</returns>
     private static int? BytesRead(in RegexState state, ReadOnlySpan<byte> rest, scoped RegexValues values)
     {
@@ -99,6 +155,7 @@ internal sealed class NameRegex
         return state.Kind switch
         {
             StateKind.End => null,
+            StateKind.EndOfLastLine => rest is [(byte)'\n'] ? 0 : null,
             StateKind.Byte => state.Bytes.Has(rest[0]) ? 1 : null,
             StateKind.Variable => !value.IsEmpty && (rest.StartsWith(value) || value.StartsWith(rest)) ? value.Length : null,
             _ => 0,
@@ -133,15 +190,16 @@ internal sealed class NameRegex
         {
             StateKind.Start => position == 0,
             StateKind.End => position == name.Length,
-            StateKind.Boundary => IsWord(name, position - 1) != IsWord(name, position),
-            StateKind.NoBoundary => IsWord(name, position - 1) == IsWord(name, position),
+            StateKind.EndOfLastLine => name[position..] is [] or [(byte)'\n'],
+            StateKind.Boundary => IsWord(state, name, position - 1) != IsWord(state, name, position),
+            StateKind.NoBoundary => IsWord(state, name, position - 1) == IsWord(state, name, position),
             StateKind.Lookaround => ends[state.Other].Has(position),
             StateKind.NoLookaround => !ends[state.Other].Has(position),
             _ => false,
         };
 
-    private static bool IsWord(ReadOnlySpan<byte> name, int index) =>
-        index >= 0 && index < name.Length && (char.IsAsciiLetterOrDigit((char)name[index]) || name[index] == '_');
+    private static bool IsWord(in RegexState boundary, ReadOnlySpan<byte> name, int index) =>
+        index >= 0 && index < name.Length && boundary.Bytes.Has(name[index]);
 
     /// <summary>The memory of one match, which is on the stack.</summary>
     private ref struct Match
@@ -275,7 +333,7 @@ internal sealed class NameRegex
 /// The texts for which the variables of a pattern stand. One automaton can so serve thousands of clients. An empty value matches
 /// nothing.
 /// </summary>
-internal readonly ref struct RegexValues(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<byte> third)
+public readonly ref struct RegexValues(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<byte> third)
 {
     private readonly ReadOnlySpan<byte> _first = first;
     private readonly ReadOnlySpan<byte> _second = second;
@@ -291,6 +349,9 @@ internal enum StateKind
     Accept,
     Start,
     End,
+
+    /// <summary>The end of the name, or the place before a line break with which the name ends.</summary>
+    EndOfLastLine,
     Boundary,
     NoBoundary,
     Lookaround,
@@ -299,7 +360,7 @@ internal enum StateKind
 }
 
 /// <param name="Other">The second state that follows a split, the program of a lookaround, or the number of a variable.</param>
-/// <param name="Bytes">The bytes that the state reads.</param>
+/// <param name="Bytes">The bytes that the state reads. For a boundary, the bytes of words.</param>
 internal readonly record struct RegexState(StateKind Kind, int Next, int Other = 0, Bits Bytes = default);
 
 /// <summary>A set of the numbers 0 to 255: bytes, or positions in a name.</summary>
