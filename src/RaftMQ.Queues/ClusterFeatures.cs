@@ -44,6 +44,9 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>The dialect of new policies, and of the permissions that apply checks for MQTT.</summary>
     public Dialect Dialect => Version >= 5 ? Dialect.RabbitMq : Dialect.Version4;
 
+    /// <summary>Whether <see cref="Binding.Maker"/> exists.</summary>
+    public bool RemembersMakersOfBindings => Version >= 5;
+
     // Version 4
 
     /// <summary>Whether long queues are packed into blocks (src/RaftMQ.Queues/README.md#packed-blocks).</summary>

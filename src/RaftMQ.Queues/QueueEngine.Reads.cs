@@ -296,6 +296,12 @@ public sealed partial class QueueEngine
         return candidates.OrderBy(binding => binding.Id).Where(binding => !binding.IsDead).Select(binding => binding.ToInfo());
     }
 
+    /// <summary>The bindings whose <see cref="Binding.Maker"/> is a user. Enumerates like <see cref="Queues"/>.</summary>
+    public IEnumerable<BindingInfo> BindingsMadeBy(string user) =>
+        _state.Topology.BindingsOfMaker(User.TagOf(user)).ToArray().Where(each => !each.IsDead).Select(each => each.ToInfo());
+
+    public bool HasBindingsMadeBy(string user) => _state.Topology.BindingsOfMaker(User.TagOf(user)).Any();
+
     public Policy? FindPolicy(uint virtualHost, Utf8Text name, bool isOperator = false) =>
         _state.Policies.Find(virtualHost, name, isOperator);
 

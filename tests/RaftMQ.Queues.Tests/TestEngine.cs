@@ -39,6 +39,9 @@ internal sealed class TestEngine
     /// <summary>The run whose batches <see cref="Do"/> sends.</summary>
     public uint Run { get; set; }
 
+    /// <summary>The user whose requests <see cref="Do"/> sends.</summary>
+    public string Sender { get; set; } = "";
+
     /// <summary>Sets the cluster version for the following entries.</summary>
     public void SetVersion(int version)
     {
@@ -68,7 +71,7 @@ internal sealed class TestEngine
         var writer = new BatchWriter();
         foreach (byte[] request in requests)
         {
-            writer.TryAdd(request).ShouldBeTrue();
+            writer.TryAdd(request, Sender).ShouldBeTrue();
         }
 
         _batches[Run] = _batches.GetValueOrDefault(Run) + 1;

@@ -156,7 +156,7 @@ public sealed class UserSession(BrokerSession session)
             && accounts.FindTopicPermission(UserRules.DeviceDefaults, host, topics) is { } defaults)
         {
             // The limit comes first, so that the device never has all topics.
-            await session.ExecuteAsync(new SetTopicPermission(defaults with { User = user }), user);
+            await StoreAsync(defaults with { User = user }, accounts);
         }
 
         return former != permission
@@ -175,9 +175,9 @@ public sealed class UserSession(BrokerSession session)
     {
         UserRules.RequirePatterns(permission);
         (string user, uint host, string exchange, string write, string read) = permission;
-        TopicPermission? former = (await GetAccountsToChangeAsync(user)).FindTopicPermission(user, host, exchange);
-        return (former?.Write, former?.Read) != (write, read)
-            && (await session.ExecuteAsync(new SetTopicPermission(permission), user)).Reply.Declared.IsNew;
+        Accounts accounts = await GetAccountsToChangeAsync(user);
+        TopicPermission? former = accounts.FindTopicPermission(user, host, exchange);
+        return (former?.Write, former?.Read) != (write, read) && await StoreAsync(permission, accounts);
     }
 
     /// <summary>Removes the topic permission of a user for an exchange, or for all exchanges if the name is null.</summary>
@@ -268,6 +268,41 @@ public sealed class UserSession(BrokerSession session)
         }
 
         return await GetAccountsAsync();
+    }
+
+    /// <summary>Sets a topic permission, unless the user would still get forbidden messages through its own binding.</summary>
+    /// <returns>Whether the permission is new.</returns>
+    private async Task<bool> StoreAsync(TopicPermission topic, Accounts accounts)
+    {
+        if (topic.Read != Rights.AllNames && accounts.FindUser(topic.User) is { Role: < UserRole.Admin } user
+            && await session.ReadAsync(state => state.HasBindingsMadeBy(user.Name)))
+        {
+            string host = $"{session.Node.Status.VirtualHosts.Find(topic.VirtualHost)?.Name}";
+            var rights = new Rights(user.Name, user.Role, accounts.Assuming(topic with { VirtualHostName = host }), user);
+            BindingInfo[] forbidden = await session.ListAsync(
+                topic.VirtualHost, state => state.BindingsMadeBy(user.Name), binding => binding.VirtualHost, isLarge: false,
+                binding => $"{binding.Exchange}" == topic.Exchange
+                    && rights.MissingToBind(binding.VirtualHost, binding.Exchange, binding.RoutingKey) is not null);
+            if (forbidden.Length > 0)
+            {
+                throw new ProblemException(ForbiddenBindings(user.Name, forbidden));
+            }
+        }
+
+        return (await session.ExecuteAsync(new SetTopicPermission(topic), topic.User)).Reply.Declared.IsNew;
+    }
+
+    private static Problem ForbiddenBindings(string user, BindingInfo[] bindings)
+    {
+        const int MaxNamed = 3;
+        IEnumerable<string> named = bindings.Take(MaxNamed).Select(each =>
+            $"\"{each.RoutingKey}\" to the {(each.ToExchange ? "exchange" : "queue")} \"{each.Target}\"");
+        string more = bindings.Length > MaxNamed ? $", and {bindings.Length - MaxNamed:N0} more" : "";
+        return Problem.Of(
+            Reason.BadValue,
+            $"the topic permission is not set, because \"{user}\" would still get forbidden topics through its bindings from "
+            + $"\"{bindings[0].Exchange}\": {string.Join(", ", named)}{more}",
+            "remove them first; if a queue is exclusive, or the user binds again, revoke the user's permission meanwhile");
     }
 
     /// <summary>The hash to store; null if the user keeps its password, or has the new password already.</summary>

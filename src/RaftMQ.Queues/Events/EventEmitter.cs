@@ -2,7 +2,7 @@ namespace RaftMQ.Queues.Events;
 
 /// <summary>
 /// Turns what the rules do into <see cref="QueueEvent"/>s. It also keeps the counts that only events and diagnoses need. Nothing
-/// here is replicated. No rule reads it, except that the trash stores the <see cref="Sender"/>.
+/// here is replicated. No rule reads it, except that the trash and bindings store the <see cref="Sender"/>.
 /// </summary>
 internal sealed class EventEmitter(EngineState state)
 {

@@ -144,6 +144,7 @@ internal sealed class TopologyChanges(
         {
             Queue = queue,
             Exchange = exchange,
+            Maker = MakerFor(source),
         };
         Binding? existing = Topology.Find(binding.Identity);
         if (existing is null && bind.Removes)
@@ -187,6 +188,13 @@ internal sealed class TopologyChanges(
         Topology.Find(bind.VirtualHost, bind.Exchange),
         bind.ToExchange ? Topology.Find(bind.VirtualHost, bind.Target) : null,
         bind.ToExchange ? null : state.Queues.Find(new QueueName(bind.Target.Bytes, bind.VirtualHost)));
+
+    /// <inheritdoc cref="Binding.Maker"/>
+    private ulong MakerFor(Exchange source) =>
+        state.Features.RemembersMakersOfBindings && source.Settings.Type == ExchangeType.Topic
+        && state.Accounts.FindUser($"{state.Events.Sender.User}") is { Role: < UserRole.Admin } user
+            ? User.TagOf(user.Name)
+            : 0;
 
     private RequestResult Change(Binding existing, bool removes)
     {

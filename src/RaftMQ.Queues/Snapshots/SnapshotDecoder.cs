@@ -267,7 +267,7 @@ internal sealed partial class SnapshotDecoder(ClusterFeatures features, bool isD
             {
                 int bytes = Binding.MemoryBytesOf(record.RoutingKey, record.Arguments, identity.Bytes.Length);
                 _state.VirtualHosts.CountForCluster(Resource.MemoryBytes, bytes);
-                _hashOfForgotten += Topology.HashOfBinding(record.Id, identity);
+                _hashOfForgotten += Topology.HashOfBinding(record.Id, identity, record.Maker);
             }
             else
             {

@@ -62,20 +62,40 @@ internal sealed class TopologyRecord(EngineState state)
 internal readonly record struct BindingRecord(
     uint Id, uint Source, bool ToExchange, uint Target, Utf8Text RoutingKey, FieldTable Arguments)
 {
-    public static BindingRecord Read(ref PayloadReader reader) => new(
-        reader.SmallNumber(), reader.SmallNumber(), reader.Flag(), reader.SmallNumber(), reader.Text().Copy(),
-        reader.Table(int.MaxValue));
+    /// <inheritdoc cref="Binding.Maker"/>
+    public ulong Maker { get; private init; }
+
+    public static BindingRecord Read(ref PayloadReader reader)
+    {
+        (uint id, uint source) = (reader.SmallNumber(), reader.SmallNumber());
+        (bool toExchange, bool hasMaker) = reader.Flags();
+        var record = new BindingRecord(
+            id, source, toExchange, reader.SmallNumber(), reader.Text().Copy(), reader.Table(int.MaxValue));
+        ulong maker = hasMaker ? (ulong)reader.SignedNumber() : 0;
+        reader.Require(hasMaker == (maker != 0));
+        return record with { Maker = maker };
+    }
 
     /// <inheritdoc cref="Binding.Identity"/>
     public Utf8Text Identity()
     {
         var writer = new PayloadWriter();
+        WriteFields(writer, maker: 0);
+        return new Utf8Text(writer.Written.ToArray());
+    }
+
+    /// <summary>Writes what follows the id.</summary>
+    public void WriteFields(PayloadWriter writer, ulong maker)
+    {
         writer.Number(Source);
-        writer.Flag(ToExchange);
+        writer.Flags(ToExchange, maker != 0);
         writer.Number(Target);
         writer.Text(RoutingKey);
         writer.Table(Arguments);
-        return new Utf8Text(writer.Written.ToArray());
+        if (maker != 0)
+        {
+            writer.SignedNumber((long)maker);
+        }
     }
 
     /// <param name="state">The state, which already has the source and the target.</param>
@@ -83,5 +103,6 @@ internal readonly record struct BindingRecord(
     {
         Queue = ToExchange ? null : state.Queues.Find(Target) ?? state.Queues.FindPendingCleanup(Target),
         Exchange = ToExchange ? state.Topology.Find(Target) : null,
+        Maker = Maker,
     };
 }

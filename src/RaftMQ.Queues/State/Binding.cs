@@ -23,6 +23,12 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
 
     public FieldTable Arguments => arguments;
 
+    /// <summary>
+    /// The <see cref="User.TagOf">tag</see> of the user who has made this binding from a topic exchange. 0 for an administrator,
+    /// for a subscription of MQTT, and for other exchanges.
+    /// </summary>
+    public ulong Maker { get; init; }
+
     /// <summary>The subscription that the arguments describe; the default value unless the target is an MQTT session.</summary>
     public SessionFilter Filter { get; set; }
 
@@ -36,7 +42,7 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
         {
             if (field.IsEmpty)
             {
-                field = new BindingRecord(id, source.Id, Queue is null, TargetId, routingKey, arguments).Identity();
+                field = Record.Identity();
             }
 
             return field;
@@ -55,6 +61,8 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
     /// <summary>The <see cref="Footprint"/> of the binding.</summary>
     public int MemoryBytes => field > 0 ? field : field = MemoryBytesOf(routingKey, arguments, Identity.Bytes.Length);
 
+    private BindingRecord Record => new(id, source.Id, Queue is null, TargetId, routingKey, arguments);
+
     public static int AmountOf(ExchangeType source, Utf8Text routingKey) =>
         Math.Max(1, (WordsOf(source, routingKey) + WordsPerAmount - 1) / WordsPerAmount);
 
@@ -65,7 +73,7 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
     public void Write(PayloadWriter writer)
     {
         writer.Number(id);
-        writer.Bytes(Identity.Bytes.Span);
+        Record.WriteFields(writer, Maker);
     }
 
     public BindingInfo ToInfo() => new(

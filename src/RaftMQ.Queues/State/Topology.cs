@@ -20,6 +20,9 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
     /// <summary>The maximum size of a binding id in a snapshot, in bytes.</summary>
     private const int NumberBytes = 5;
 
+    /// <summary>The same for a <see cref="Binding.Maker"/>.</summary>
+    private const int MakerBytes = 10;
+
     private readonly SortedDictionary<uint, Exchange> _exchanges = [];
     private readonly SortedDictionary<uint, Exchange> _deleted = [];
     private readonly Dictionary<(uint VirtualHost, Utf8Text Name), Exchange> _byName = [];
@@ -27,6 +30,7 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
     private readonly Dictionary<Utf8Text, Binding> _byIdentity = [];
     private readonly PairSet _exchangesByHost = new(memory.Indexes);
     private readonly PairSet _bindingsByHost = new(memory.Indexes);
+    private readonly PairSet _bindingsByMaker = new(memory.Indexes);
 
     /// <summary>The bindings of the members of each shared subscription, by the name of its queue and by their ids.</summary>
     private readonly Dictionary<QueueName, SortedDictionary<uint, Binding>> _members = [];
@@ -128,6 +132,8 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
     public Binding? FirstBindingOf(VirtualHostState host) =>
         _bindingsByHost.TryGetWithin(host.Id, 0, out Pair pair) ? _bindings[(uint)pair.Second] : null;
 
+    public IEnumerable<Binding> BindingsOfMaker(ulong user) => _bindingsByMaker.SecondsOf(user).Select(id => _bindings[(uint)id]);
+
     public uint FreeExchange => Collections.FreeId(NextExchange, _exchanges.ContainsKey);
 
     public uint FreeBinding => Collections.FreeId(NextBinding, _bindings.ContainsKey);
@@ -166,6 +172,11 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
         binding.Source.Index.Add(binding);
         IncomingOf(binding).Add(binding);
         _bindingsByHost.Add(binding.Source.VirtualHost, binding.Id);
+        if (binding.Maker != 0)
+        {
+            _bindingsByMaker.Add(binding.Maker, binding.Id);
+        }
+
         IndexFilter(binding, 1);
         Count(binding, 1);
     }
@@ -277,8 +288,8 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
         Count(exchange.Host, HashOf(exchange, out int bytes), exchange.MemoryBytes, bytes, sign);
     }
 
-    public static ulong HashOfBinding(uint id, Utf8Text identity) =>
-        RecordHash.OfBytes(HashSeeds.Of(HashSeeds.Binding, id), identity.Bytes.Span);
+    public static ulong HashOfBinding(uint id, Utf8Text identity, ulong maker) =>
+        RecordHash.OfBytes(HashSeeds.Of(HashSeeds.Binding, id) ^ (long)maker, identity.Bytes.Span);
 
     private static bool IsUnused(Exchange exchange) => exchange.Settings.AutoDelete && exchange.Outgoing.Count == 0;
 
@@ -324,6 +335,11 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
         binding.Source.Index.Remove(binding);
         IncomingOf(binding).RemoveAndShrink(binding);
         _bindingsByHost.Remove(binding.Source.VirtualHost, binding.Id);
+        if (binding.Maker != 0)
+        {
+            _bindingsByMaker.Remove(binding.Maker, binding.Id);
+        }
+
         IndexFilter(binding, -1);
         Count(binding, -1);
     }
@@ -377,7 +393,8 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
     {
         binding.Source.Host.Count(Resource.Bindings, sign * binding.Amount);
         Work += binding.Words * Limits.Work.Comparison;
-        Count(binding.Source.Host, HashOf(binding), binding.MemoryBytes, NumberBytes + binding.Identity.Bytes.Length, sign);
+        int snapshotBytes = NumberBytes + binding.Identity.Bytes.Length + (binding.Maker == 0 ? 0 : MakerBytes);
+        Count(binding.Source.Host, HashOf(binding), binding.MemoryBytes, snapshotBytes, sign);
     }
 
     private void Count(VirtualHostState host, ulong hash, int memoryBytes, int snapshotBytes, int sign)
@@ -396,5 +413,5 @@ internal sealed class Topology(EngineMemory memory, EventEmitter events)
         return RecordHash.OfBytes(HashSeeds.Of(HashSeeds.Exchange, 0), writer.Written.Span);
     }
 
-    private static ulong HashOf(Binding binding) => HashOfBinding(binding.Id, binding.Identity);
+    private static ulong HashOf(Binding binding) => HashOfBinding(binding.Id, binding.Identity, binding.Maker);
 }

@@ -112,6 +112,9 @@ public sealed record Accounts
     public TopicPermission? FindTopicPermission(string user, uint virtualHost, string exchange) =>
         TopicSet.Find(KeyOf(user, virtualHost, exchange));
 
+    /// <summary>The accounts as they would be with a topic permission, to check it before it is set.</summary>
+    public Accounts Assuming(TopicPermission topic) => With(topic);
+
     public Token? FindToken(string id) => TokenSet.Find(id);
 
     /// <summary>The tokens of one user, in the order of their ids. Expired tokens may be included.</summary>

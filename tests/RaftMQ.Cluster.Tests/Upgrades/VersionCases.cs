@@ -141,6 +141,7 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
     private async Task LogInAtEachVoterAsync(HostClient client, string user)
     {
         const string Password = "a chosen password";
+        await client.SendAsync("PUT queues/written");
         await client.SendAsync($"PUT /v1/users/{user}", new { password = Password });
         await client.SendAsync($"PUT /v1/users/{user}/permissions/plain", new { configure = "^c", write = "^w", read = ".*" });
         for (int node = 1; node <= Voters; node++)
@@ -148,7 +149,11 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
             // Reads are linearizable, so the node knows the user after this request.
             var voter = new HostClient(cluster, node, "plain");
             await voter.SendAsync($"GET /v1/users/{user}");
-            await (await voter.ConnectAsync(user, Password)).DisposeAsync();
+            await using IConnection connection = await voter.ConnectAsync(user, Password);
+
+            // From version 5 on, this binding remembers its user.
+            IChannel channel = await connection.CreateChannelAsync();
+            await channel.QueueBindAsync("written", "amq.topic", user);
         }
     }
 

@@ -156,6 +156,23 @@ public sealed class ManagementNodeTests : ChannelTest
         (await renewing.Connection.ExpectAsync("close")).Text("error.condition").ShouldBe("amqp:unauthorized-access");
     }
 
+    [Fact]
+    public async Task A_topic_permission_is_refused_while_it_forbids_a_binding_of_its_user()
+    {
+        await using SecuredService service = await SecuredService.StartAsync();
+        await service.AddUserAsync("app");
+        await service.PermitAsync("app", ".*", ".*", ".*");
+        using Client client = await Client.OpenAsync(service.Http.Cluster, "app", SecuredService.Password);
+        await client.AskAsync("PUT", "/queues/own", Defaults);
+        (await client.AskAsync("POST", "/bindings", Binding("amq.topic", "own"))).Status.ShouldBe("204");
+
+        Reply reply = await service.As("admin")
+            .Put("/api/topic-permissions/%2F/app", """{"exchange": "amq.topic", "write": "", "read": "^news"}""");
+
+        reply.Status.ShouldBe(400);
+        reply.Body.ShouldContain("would still get forbidden topics");
+    }
+
     private static Map Arguments(params (string, object?)[] arguments) => StringMap(("arguments", StringMap(arguments)));
 
     private static Map Binding(string source, string queue, params (string, object?)[] arguments) => StringMap(
