@@ -184,7 +184,13 @@ internal sealed partial class OpenIdProvider : IOpenIdProvider
         var login = new Login(name, LoginMethod.OpenId) { ExpiresAt = new DateTimeOffset(token.ValidTo, TimeSpan.Zero) };
         if (_settings.Groups.Count == 0)
         {
-            return new(login, null);
+            // Many providers let a person type any address or number (OpenID Connect Core 1.0, sections 5.1 and 5.7).
+            string proof = $"{userClaim}_verified";
+            bool isTyped = userClaim is "email" or "phone_number";
+            return isTyped && !(ValuesOf(proof) is [var value] && value.Equals("true", StringComparison.OrdinalIgnoreCase))
+                ? Refused($"names its user by the claim \"{userClaim}\", but its claim \"{proof}\" is not true; let the "
+                    + "provider verify the value and send that claim, or choose the user with oidc.groups")
+                : new(login, null);
         }
 
         string claim = _settings.GroupClaim ?? "groups";

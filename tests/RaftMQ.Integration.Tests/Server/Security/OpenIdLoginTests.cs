@@ -164,6 +164,24 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
         (await WhoAmI(Token(key: 1, keyId: 0))).Status.ShouldBe(200);
     }
 
+    [Theory]
+    [InlineData("email")]
+    [InlineData("phone_number")]
+    public async Task Only_a_verified_value_names_a_user(string claim)
+    {
+        await StartAsync(change: settings => settings with { UserClaim = claim });
+        List<int> statuses = [];
+
+        foreach (string proof in (string[])["true", "\"true\"", "false", "\"false\"", "null", "[true, false]"])
+        {
+            string claims = $$"""{"{{claim}}": "shop", "{{claim}}_verified": {{proof}}}""";
+            statuses.Add((await WhoAmI(Token("stranger", moreClaims: claims))).Status);
+        }
+
+        statuses.ShouldBe([200, 200, 401, 401, 401, 401]);
+        (await WhoAmI(Token(moreClaims: $$"""{"{{claim}}": "shop"}"""))).Detail.ShouldContain($"\"{claim}_verified\" is not");
+    }
+
     [Fact]
     public async Task Without_groups_a_token_cannot_name_an_administrator()
     {
