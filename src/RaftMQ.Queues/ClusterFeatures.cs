@@ -47,6 +47,9 @@ public readonly record struct ClusterFeatures(int Version)
     /// <summary>Whether <see cref="Binding.Maker"/> exists.</summary>
     public bool RemembersMakersOfBindings => Version >= 5;
 
+    /// <summary>Whether <see cref="User.CreatedAfterTrash"/> exists.</summary>
+    public bool DatesUsers => Version >= 5;
+
     // Version 4
 
     /// <summary>Whether long queues are packed into blocks (src/RaftMQ.Queues/README.md#packed-blocks).</summary>

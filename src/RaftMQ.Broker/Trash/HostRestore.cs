@@ -54,9 +54,21 @@ internal sealed class HostRestore(BrokerSession session, TrashInfo entry, bool r
     private async Task RestoreAccessAsync(DefinitionRestore definitions, uint host)
     {
         Accounts now = await session.Users.GetAccountsAsync();
-        await definitions.RunAsync<SetTopicPermission>(
-            set => now.FindTopicPermission(set.Permission.User, host, set.Permission.Exchange) is null);
-        await definitions.RunAsync<SetPermission>(set => now.FindPermission(set.Permission.User, host) is null);
+        await definitions.RunAsync<SetTopicPermission>(set => !IsNewUser(set.Permission.User, "topic permission")
+            && now.FindTopicPermission(set.Permission.User, host, set.Permission.Exchange) is null);
+        await definitions.RunAsync<SetPermission>(
+            set => !IsNewUser(set.Permission.User, "permission") && now.FindPermission(set.Permission.User, host) is null);
+
+        bool IsNewUser(string name, string kind)
+        {
+            bool isNew = now.FindUser(name)?.CreatedAfterTrash >= entry.Id;
+            if (isNew)
+            {
+                _notes.Add($"the {kind} of {name} is not back, because a new user has that name");
+            }
+
+            return isNew;
+        }
     }
 
     /// <summary>An entry that cannot be restored now stays in the trash of the virtual host.</summary>

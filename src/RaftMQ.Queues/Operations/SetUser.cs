@@ -40,6 +40,7 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
         Limits = (former?.Limits ?? ResourceLimits.None).After(Limits),
         Tags = RemovesTags ? null : Tags ?? former?.Tags,
         PasswordVersion = former?.PasswordVersion ?? 0,
+        CreatedAfterTrash = former?.CreatedAfterTrash ?? 0,
     };
 
     static OperationTraits IOperation<SetUser>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);

@@ -29,6 +29,11 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
             user = user with { PasswordVersion = Accounts.Version + 1 };
         }
 
+        if (former is null && state.Features.DatesUsers)
+        {
+            user = user with { CreatedAfterTrash = state.Trash.NextId - 1 };
+        }
+
         Accounts changed = Accounts.With(user) with
         {
             HasHadFirstAdmin = Accounts.HasHadFirstAdmin || set.Name == User.FirstAdmin,

@@ -25,6 +25,12 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
     /// </summary>
     public string? Tags { get; init; }
 
+    /// <summary>
+    /// The id of the last entry of the trash when the user was created; 0 for none. Where such an entry or an older one has this
+    /// name, it means an earlier user.
+    /// </summary>
+    public uint CreatedAfterTrash { get; init; }
+
     /// <summary>The key under which the engine counts the consumers of a user: a hash of the name, never 0.</summary>
     public static ulong TagOf(string name) => KeyHash.Of(Utf8Text.Of(name).Bytes.Span).Place | 1;
 
@@ -37,15 +43,31 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
         writer.Number((byte)Role);
         writer.String(PasswordHash);
         Limits.Write(writer);
-        writer.OptionalString(Tags);
+        writer.Flags(Tags is not null, CreatedAfterTrash != 0);
+        if (Tags is not null)
+        {
+            writer.String(Tags);
+        }
+
         writer.Number(PasswordVersion);
+        if (CreatedAfterTrash != 0)
+        {
+            writer.Number(CreatedAfterTrash);
+        }
     }
 
-    internal static User Read(ref PayloadReader reader) =>
-        new(reader.String(), (UserRole)reader.Number((byte)UserRole.Admin), reader.String())
+    internal static User Read(ref PayloadReader reader)
+    {
+        var user = new User(reader.String(), (UserRole)reader.Number((byte)UserRole.Admin), reader.String())
         {
             Limits = ResourceLimits.Read(ref reader),
-            Tags = reader.Flag() ? reader.String() : null,
-            PasswordVersion = reader.Number(long.MaxValue),
         };
+        (bool hasTags, bool isDated) = reader.Flags();
+        return user with
+        {
+            Tags = hasTags ? reader.String() : null,
+            PasswordVersion = reader.Number(long.MaxValue),
+            CreatedAfterTrash = isDated ? reader.SmallNumber() : 0,
+        };
+    }
 }

@@ -57,6 +57,25 @@ public sealed class DefinitionRestoreTests : IAsyncLifetime
         (await _service.Get("/v1/trash")).Json.GetProperty("total").GetInt32().ShouldBe(0);
     }
 
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public async Task A_new_user_does_not_get_the_permissions_of_an_old_user_of_that_name(bool isReplaced, int permissions)
+    {
+        uint entry = await DeleteAsync("/v1/vhosts/shop");
+        await SucceedsAsync(isReplaced ? _service.Delete("/api/users/ann") : _service.Get("/api/users/ann"));
+        foreach (string password in (string[])["a new password", "another password"])
+        {
+            await SucceedsAsync(_service.Put("/api/users/ann", $$"""{"password": "{{password}}", "tags": ""}"""));
+        }
+
+        Reply restored = await SucceedsAsync(_service.Post($"/v1/trash/{entry}/restore"));
+
+        (await _service.Get("/api/users/ann/permissions")).Json.GetArrayLength().ShouldBe(permissions);
+        (await _service.Get("/api/users/ann/topic-permissions")).Json.GetArrayLength().ShouldBe(permissions);
+        restored.Body.Contains("the permission of ann is not back, because a new user").ShouldBe(isReplaced);
+    }
+
     [Fact]
     public async Task A_virtual_host_that_exists_again_gets_what_it_lacks()
     {
