@@ -31,7 +31,7 @@ jobs:
           - coverage
           - audit
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # upgrade-test builds an earlier commit.
           fetch-depth: 0
@@ -41,7 +41,7 @@ jobs:
           real-nodes: true
       - run: mkdir TestResults && as-root scripts/${{ matrix.script }}
       - if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.script == 'coverage' && 'coverage' || format('results-{0}', strategy.job-index) }}
           path: |
@@ -55,7 +55,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
@@ -65,7 +65,7 @@ jobs:
           && sudo systemctl stop prometheus
       - run: scripts/kubernetes kind
       - if: ${{ failure() }}
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: kind-logs
           path: artifacts/kubernetes/kind-logs
@@ -75,7 +75,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
@@ -88,7 +88,7 @@ jobs:
       - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --concurrent --programs 1000
       - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --amqp10
       - run: scripts/compare-patterns "$RUNNER_TEMP/rabbitmq"
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           repository: rabbitmq/rabbitmq-delayed-message-exchange
           ref: v4.2.0
@@ -110,7 +110,7 @@ jobs:
           - 127.0.0.1:5672:5672
           - 127.0.0.1:15672:15672
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup

@@ -23,7 +23,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
@@ -32,14 +32,14 @@ jobs:
           scripts/check-version "$GITHUB_REF_NAME"
           scripts/publish notes "$GITHUB_REF_NAME" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" >"$RUNNER_TEMP/notes.md"
       - if: github.ref_type == 'tag'
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: notes
           path: ${{ runner.temp }}/notes.md
           overwrite: true
           retention-days: 7
       # It gets the linkers for both native programs, and an old glibc.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       # Without helm, scripts/release would leave out the chart.
@@ -50,7 +50,7 @@ jobs:
         run: |
           tar --extract --file artifacts/release/raftmq-*-linux-x64.tar.gz --directory "$RUNNER_TEMP" --strip-components=1
           "$RUNNER_TEMP/raftmq" test -- true
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: artifacts/release
@@ -67,10 +67,10 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: notes
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: files
@@ -103,7 +103,7 @@ jobs:
       contents: read
       packages: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: gh release download "$GITHUB_REF_NAME" --dir "$RUNNER_TEMP/release"
@@ -136,7 +136,7 @@ jobs:
       PYTHON_URL: ${{ vars.PYTHON_URL }}
       IS_WANTED: ${{ vars[format('{0}_URL', matrix.kind)] != '' }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
