@@ -193,6 +193,9 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
     {
         string text => $"'{(text.Length > 60 ? text[..60] + "..." : text)}'",
         bool flag => flag ? "'true'" : "'false'",
+
+        // Without the point, the error would ask for a whole number instead of one that looks whole.
+        double number when double.IsInteger(number) => FormattableString.Invariant($"'{number:0.0}'"),
         (long or double) and var number => FormattableString.Invariant($"'{number}'"),
         _ => $"a value of the type {field.Type}",
     };

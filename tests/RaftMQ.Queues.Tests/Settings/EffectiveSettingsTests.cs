@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using static RaftMQ.Queues.Settings.QueueType;
@@ -206,6 +207,17 @@ public sealed class EffectiveSettingsTests
     [InlineData(Quorum, "delivery-limit=many unknown=1 max-in-memory-length=0", null)]
     public void Arguments_are_checked_for_the_type(QueueType type, string arguments, string? refused) =>
         (Written.Queue(type, arguments).Fault()?.Argument).ShouldBe(refused);
+
+    [Theory]
+    [InlineData(60000.0, "'60000.0'")]
+    [InlineData(1.5, "'1.5'")]
+    public void A_refused_number_is_quoted_with_its_point(double number, string quoted)
+    {
+        var declaration = new QueueDeclaration(
+            Classic, FieldTable.Of([new("x-message-ttl", number)]), durable: true, autoDelete: false);
+
+        declaration.Fault()!.Value.Advice.ShouldEndWith($", not {quoted}");
+    }
 
     [Theory]
     [InlineData(Classic, "overflow=drop-head", "", "x-overflow")]
