@@ -61,7 +61,7 @@ internal static class ClientFiles
     {
         try
         {
-            return TextFile.Read(path);
+            return TextFile.ReadPem(path);
         }
         catch (TextFileException unreadable)
         {

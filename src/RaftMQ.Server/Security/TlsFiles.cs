@@ -22,7 +22,8 @@ internal sealed record TlsFiles(string? Certificate, string? Key, string? Author
     {
         try
         {
-            return TextFile.Read(Path.Combine(folder, name));
+            string path = Path.Combine(folder, name);
+            return name == AdminHashFile ? TextFile.Read(path) : TextFile.ReadPem(path);
         }
         catch (TextFileException missing) when (missing.IsMissing)
         {

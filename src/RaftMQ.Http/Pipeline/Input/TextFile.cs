@@ -28,6 +28,7 @@ public sealed class TextFile(Stream input, string name) : IDisposable
     private readonly char[] _buffer = new char[BufferBytes + 1];
     private long _line = 1;
     private bool _isAfterReturn;
+    private bool _allowsInvalid;
 
     /// <summary>Reads a whole file. It may be a pipe.</summary>
     /// <exception cref="TextFileException">The file cannot be read, is too large, or is no text.</exception>
@@ -41,16 +42,27 @@ public sealed class TextFile(Stream input, string name) : IDisposable
     public static string Read(Stream input, string name, int maxCharacters = SmallFileCharacters)
     {
         using var file = new TextFile(input, name);
-        var text = new StringBuilder();
-        while (file.ReadPart() is { } part)
+        return file.ReadToEnd(maxCharacters);
+    }
+
+    /// <summary>
+    /// Reads a file with certificates or keys. Any bytes may stand outside its blocks (RFC 7468, section 2). For example,
+    /// <c>openssl pkcs12</c> writes a name in Latin-1 there.
+    /// </summary>
+    /// <exception cref="TextFileException">The file cannot be read, is too large, or is binary and has no block.</exception>
+    public static string ReadPem(string path)
+    {
+        using Stream input = Open(path);
+        using var file = new TextFile(input, path) { _allowsInvalid = true };
+        string text = file.ReadToEnd(SmallFileCharacters);
+        if (text.AsSpan().ContainsAny('\0', Invalid) && !text.Contains("-----BEGIN ", StringComparison.Ordinal))
         {
-            if (text.Append(part).Length > maxCharacters)
-            {
-                throw new TextFileException($"{name} has more than {maxCharacters} characters; is it the right file?");
-            }
+            throw new TextFileException(
+                $"{path} is not in PEM format; convert it with `openssl x509 -inform DER` (a certificate), "
+                + "`openssl pkey` (a key) or `openssl pkcs12 -noenc` (a .pfx file)");
         }
 
-        return text.ToString();
+        return text;
     }
 
     /// <summary>Reads a password or a passphrase: the first line of a file, without its end. The rest need not be text.</summary>
@@ -89,6 +101,20 @@ public sealed class TextFile(Stream input, string name) : IDisposable
 
     public void Dispose() => _reader.Dispose();
 
+    private string ReadToEnd(int maxCharacters)
+    {
+        var text = new StringBuilder();
+        while (ReadPart() is { } part)
+        {
+            if (text.Append(part).Length > maxCharacters)
+            {
+                throw new TextFileException($"{name} has more than {maxCharacters} characters; is it the right file?");
+            }
+        }
+
+        return text.ToString();
+    }
+
     /// <param name="endsWithLine">Whether to drop what follows the first end of a line.</param>
     private string? ReadPart(bool endsWithLine)
     {
@@ -122,7 +148,8 @@ public sealed class TextFile(Stream input, string name) : IDisposable
         // UTF-16 looks like UTF-8 with zeros.
         int wrong = text.AsSpan().IndexOfAny('\0', _reader.CurrentEncoding == Utf8WithMarks ? Invalid : '\uFFFD');
         _line += text.AsSpan(0, wrong < 0 ? text.Length : wrong).Count('\n');
-        return wrong < 0 ? text : throw new TextFileException($"line {_line} of {name} is not valid text; save it as UTF-8");
+        return wrong < 0 || _allowsInvalid ? text
+            : throw new TextFileException($"line {_line} of {name} is not valid text; save it as UTF-8");
     }
 
     private static TextFileException Unreadable(string path, Exception failure)

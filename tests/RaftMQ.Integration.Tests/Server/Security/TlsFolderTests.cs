@@ -6,6 +6,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Node.Telemetry;
 using RaftMQ.Server;
 using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Remote;
 using RaftMQ.Server.Security;
 
 namespace RaftMQ.Integration.Tests.Server.Security;
@@ -63,6 +64,32 @@ public sealed class TlsFolderTests : IDisposable
 
         ErrorAtStart().ShouldContain(problem);
         ErrorAtStart().ShouldNotContain("secret");
+    }
+
+    [Theory]
+    [InlineData("tls.crt")]
+    [InlineData("tls.key")]
+    [InlineData("ca.crt")]
+    public void A_name_in_Latin_1_before_a_block_is_ignored_by_a_node_and_by_a_client(string file)
+    {
+        _authority.WriteFolder(Folder, _authority.Node());
+        string path = Path.Combine(Folder, file);
+        File.WriteAllBytes(path, [.. "Bag Attributes\n    friendlyName: M"u8, 0xFC, .. "ller\n"u8, .. File.ReadAllBytes(path)]);
+
+        NodeCertificates.Load(Folder, publicFolder: null, _log).Node.Current.Own.TargetCertificate.HasPrivateKey.ShouldBeTrue();
+        ClientFiles.ReadCertificate(Folder).TargetCertificate.HasPrivateKey.ShouldBeTrue();
+        ClientFiles.FindAuthorities(Folder)!.Count.ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_certificate_in_DER_gets_the_advice_to_convert_it_to_PEM()
+    {
+        _authority.WriteFolder(Folder, _authority.Node());
+        string path = Path.Combine(Folder, "ca.crt");
+        File.WriteAllBytes(path, X509Certificate2.CreateFromPem(File.ReadAllText(path)).RawData);
+
+        ErrorAtStart().ShouldContain("ca.crt is not in PEM format; convert it with `openssl x509 -inform DER`");
+        Should.Throw<CommandFailedException>(() => ClientFiles.FindAuthorities(Folder)).Message.ShouldContain("not in PEM");
     }
 
     [Theory]
