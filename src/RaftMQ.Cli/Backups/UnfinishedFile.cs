@@ -23,8 +23,8 @@ internal sealed class UnfinishedFile : IDisposable
 
         // Open the stream without a buffer. With a buffer, closing the stream after a write to a full disk would repeat the
         // failed write.
-        _file = new FileStream(_part, FileMode.CreateNew, FileAccess.Write, FileShare.Delete, bufferSize: 0);
-        WindowsAccess.MakePrivate(_file);
+        _file = WindowsAccess.CreatePrivateFile(
+            _part, new() { Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.Delete, BufferSize = 0 });
         _signals = [EndBy(PosixSignal.SIGINT, 2), EndBy(PosixSignal.SIGTERM, 15)];
     }
 

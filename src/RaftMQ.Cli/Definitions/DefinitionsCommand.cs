@@ -116,16 +116,14 @@ internal static class DefinitionsCommand
                 options.UnixCreateMode = OwnerOnly;
             }
 
-            using Stream output = path == Standard ? CommandConsole.OpenStandardOutput() : new FileStream(path, options);
+            using Stream output = path == Standard ? CommandConsole.OpenStandardOutput()
+                : WindowsAccess.CreatePrivateFile(path, options);
 
             // A file that exists keeps its mode, so set the mode again. A device such as /dev/null is left alone.
-            if (path != Standard && output is FileStream file && !file.Name.StartsWith("/dev/", StringComparison.Ordinal))
+            if (!OperatingSystem.IsWindows() && path != Standard && output is FileStream file
+                && !file.Name.StartsWith("/dev/", StringComparison.Ordinal))
             {
-                WindowsAccess.MakePrivate(file);
-                if (!OperatingSystem.IsWindows())
-                {
-                    File.SetUnixFileMode(file.SafeFileHandle, OwnerOnly);
-                }
+                File.SetUnixFileMode(file.SafeFileHandle, OwnerOnly);
             }
 
             using (var writer = new Utf8JsonWriter(

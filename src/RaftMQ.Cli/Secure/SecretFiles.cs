@@ -54,8 +54,7 @@ internal static class SecretFiles
             options.UnixCreateMode = OwnerFile;
         }
 
-        using var file = new FileStream(path, options);
-        WindowsAccess.MakePrivate(file);
+        using FileStream file = WindowsAccess.CreatePrivateFile(path, options);
         file.Write(Encoding.UTF8.GetBytes(text));
         file.Flush(flushToDisk: true);
     }
