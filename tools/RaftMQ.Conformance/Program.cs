@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.CommandLine;
 using System.Net.Sockets;
+using RaftMQ.Conformance.Access;
 using RaftMQ.Conformance.Brokers;
 using RaftMQ.Conformance.Comparison;
 using RaftMQ.Conformance.Programs;
@@ -57,7 +58,8 @@ internal static class Program
         };
         run.SetAction(RunAsync);
         record.SetAction(RecordAsync);
-        ParseResult line = new RootCommand("A differential test of RaftMQ and RabbitMQ.") { run, record }.Parse(arguments);
+        RootCommand root = new("A differential test of RaftMQ and RabbitMQ.") { run, record, AccessCommand.Create() };
+        ParseResult line = root.Parse(arguments);
         try
         {
             int code = await line.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });

@@ -19,14 +19,14 @@ internal sealed class AmqpSocket : IDisposable
         "properties={capabilities={consumer_cancel_notify basic.nack publisher_confirms}} mechanism=PLAIN locale=en_US")
         .With("response", "\0guest\0guest");
 
-    private readonly NetworkStream _stream;
+    private readonly Stream _stream;
     private readonly BufferedStream _input;
     private readonly List<byte> _output = [];
     private readonly CancellationToken _cancellation;
 
-    private AmqpSocket(Socket socket, CancellationToken cancellation)
+    private AmqpSocket(Stream stream, CancellationToken cancellation)
     {
-        _stream = new NetworkStream(socket, ownsSocket: true);
+        _stream = stream;
         _input = new BufferedStream(_stream);
         _cancellation = cancellation;
     }
@@ -42,10 +42,17 @@ internal sealed class AmqpSocket : IDisposable
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await socket.ConnectAsync(address, cancellation);
-        var connection = new AmqpSocket(socket, cancellation);
+        Table login = product is null ? Login : Login.With("properties", Login.Nested("properties").With("product", product));
+        return await OpenAsync(new NetworkStream(socket, ownsSocket: true), login, virtualHost, cancellation);
+    }
+
+    /// <param name="login">The fields of <c>connection.start-ok</c>.</param>
+    /// <exception cref="IOException">The broker refused the connection.</exception>
+    public static async Task<AmqpSocket> OpenAsync(Stream stream, Table login, string virtualHost, CancellationToken cancellation)
+    {
+        var connection = new AmqpSocket(stream, cancellation);
         connection._output.AddRange("AMQP\0\0\t\u0001"u8);
         connection.ServerProduct = (await connection.ExpectAsync("connection.start")).Fields.Nested("properties").Text("product");
-        Table login = product is null ? Login : Login.With("properties", Login.Nested("properties").With("product", product));
         connection.Send(0, "connection.start-ok", login);
         await connection.ExpectAsync("connection.tune");
         connection.Send(0, "connection.tune-ok", new Table { ["channel-max"] = 2047L, ["frame-max"] = (long)MaxFrameBytes });
@@ -111,17 +118,18 @@ internal sealed class AmqpSocket : IDisposable
     /// <summary>Drops the connection as a killed process does, and waits until the broker has closed its side.</summary>
     public async Task KillAsync()
     {
-        _stream.Socket.Shutdown(SocketShutdown.Send);
+        ((NetworkStream)_stream).Socket.Shutdown(SocketShutdown.Send);
         await _input.CopyToAsync(Stream.Null, _cancellation);
     }
 
-    public void Dispose() => _stream.Dispose();
-
-    private async Task<Method> ExpectAsync(string name)
+    /// <exception cref="IOException">The broker has sent another method, or the connection has ended.</exception>
+    public async Task<Method> ExpectAsync(string name)
     {
         Method reply = await ReceiveAsync();
         return reply.Name == name ? reply : throw new IOException($"the broker sent \"{reply}\" instead of {name}");
     }
+
+    public void Dispose() => _stream.Dispose();
 
     private void AddFrame(byte type, int channel, IReadOnlyCollection<byte> payload)
     {

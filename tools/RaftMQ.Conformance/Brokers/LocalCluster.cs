@@ -16,7 +16,7 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>
     /// The path of the executable. PUBLISHED_RAFTMQ can name the folder of a published build, which starts faster.
     /// </summary>
-    private static readonly string Program =
+    public static readonly string Program =
         Path.Combine(Environment.GetEnvironmentVariable("PUBLISHED_RAFTMQ") ?? AppContext.BaseDirectory, "raftmq");
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftmq-conformance-");
