@@ -9,7 +9,7 @@ public sealed class RaftMQClientOptions
     /// <summary>The virtual host; null for the default virtual host.</summary>
     public string? VirtualHost { get; set; }
 
-    /// <summary>The user, together with <see cref="Password"/>. A client without a login is the guest.</summary>
+    /// <summary>The user, together with <see cref="Password"/>. A client without a login sends guest:guest.</summary>
     public string? User { get; set; }
 
     /// <summary>The password of <see cref="User"/>.</summary>
@@ -74,6 +74,7 @@ public sealed class RaftMQClientOptions
         {
             { User: { } user, Password: { } password } => ClientCredentials.Basic(user, password),
             { Token: { } token } => new AuthenticationHeaderValue("Bearer", token),
+            { Certificate: null } => ClientCredentials.Basic("guest", "guest"),
             _ => null,
         },
         Certificate = Certificate,

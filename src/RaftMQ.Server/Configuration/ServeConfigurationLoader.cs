@@ -49,6 +49,7 @@ internal static class ServeConfigurationLoader
         configuration = rabbitMq.ApplyFirstUser(configuration with { Definitions = configuration.Definitions.Find(warnings) });
         UnusedSettings.Check(keys, warnings);
         configuration = ServeDefaults.Complete(configuration, fileListsMembers, containerFolder);
+        configuration.Definitions.RequireNamedIfItAddsUsers(configuration.DataFolder);
         if (configuration.Access is { Policy.Guest: Reach.Nowhere, FirstUser.Name: User.Guest })
         {
             warnings.Add("the first user is guest, who cannot log in while security.guest is off; choose another name");

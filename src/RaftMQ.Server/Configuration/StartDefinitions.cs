@@ -1,3 +1,5 @@
+using RaftMQ.Storage.Identity;
+
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>The definitions that a node imports at its start.</summary>
@@ -70,6 +72,18 @@ internal sealed record StartDefinitions
 
         string?[] users = [.. files.SelectMany(file => UsersIn(Read(file))).Distinct()];
         return this with { Files = files, MayNameUsers = isMissing || users.Length > 0, NamesOnlyGuest = users is [User.Guest] };
+    }
+
+    /// <summary>RabbitMQ loads no file that no key names. So it would refuse the users that a new cluster got from one.</summary>
+    /// <exception cref="ConfigurationException">Nobody has asked for the file, and it would create users.</exception>
+    public void RequireNamedIfItAddsUsers(string dataFolder)
+    {
+        if (IsOnlyForNewCluster && MayNameUsers && !File.Exists(Path.Combine(dataFolder, IdentityFile.Name)))
+        {
+            throw new ConfigurationException(
+                Location!, $"this file has users, but no setting names it; set {Setting.VariableOf(PathKey)} to its path, or to "
+                + $"\"{Settings.Off}\" to ignore it");
+        }
     }
 
     private static string[] FilesIn(string folder, ICollection<string> warnings)

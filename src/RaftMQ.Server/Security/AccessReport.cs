@@ -36,7 +36,7 @@ internal static class AccessReport
         AccessPolicy policy = plan.Access.Policy;
         bool hasCertificates = port.UsesTls && plan.CertificateLogins.Contains(port.Kind.Protocol);
         List<string> who = [hasCertificates ? "users with their secret or certificate" : "users with their secret"];
-        Add(GuestOf(plan.Access), User.Guest);
+        Add(GuestOf(plan), User.Guest);
         if (plan.Access.FirstUser is { Name: not User.Guest, Password: User.Guest } first)
         {
             Add($"{first.Name}:guest", first.Name);
@@ -48,7 +48,8 @@ internal static class AccessReport
         }
         else
         {
-            Add("anybody without credentials as guest", user: null);
+            string condition = policy.HasBuiltInGuest ? "" : " if its password is guest";
+            Add($"anybody without credentials as guest{condition}", user: null);
         }
 
         foreach (string user in ReachOf(port.Address) == Reach.Anywhere ? policy.LoopbackUsers.Except([User.Guest]) : [])
@@ -75,9 +76,16 @@ internal static class AccessReport
         }
     }
 
-    private static string GuestOf(AccessOptions access)
+    /// <summary>The report does not know the stored users, so it says when the known password works.</summary>
+    private static string GuestOf(NodePlan plan)
     {
-        bool hasKnownPassword = access.Policy.HasBuiltInGuest || access.FirstUser is { Name: User.Guest, Password: User.Guest };
-        return hasKnownPassword ? "guest:guest" : "a stored guest";
+        AccessPolicy policy = plan.Access.Policy;
+        bool isCreated = plan.Access.FirstUser is { Name: User.Guest, Password: User.Guest };
+        if (policy.OpensFirstGuest)
+        {
+            return isCreated || plan.Definitions.NamesOnlyGuest ? "guest:guest if that is its first password" : "a stored guest";
+        }
+
+        return policy.HasBuiltInGuest || isCreated ? "guest:guest" : "guest:guest if that user is stored";
     }
 }

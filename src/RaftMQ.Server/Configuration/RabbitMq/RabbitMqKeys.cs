@@ -433,13 +433,15 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
 
     /// <summary>
     /// RabbitMQ's variable replaces the file, even if it is empty. A file in Bitnami's folders replaces that of the image, and
-    /// Bitnami's variable adds to it.
+    /// Bitnami's variable adds to it. Beside Bitnami's login, that variable also replaces the file of the image.
     /// </summary>
     private void ReadAllPlugins(string[] files)
     {
         const string Instead = "RABBITMQ_ENABLED_PLUGINS";
         const string More = "RABBITMQ_PLUGINS";
-        string file = files.LastOrDefault(Path.Exists, files[0]);
+        bool isOfBitnami = TakeVariable(More) is not null && environment.Keys.Any(DefaultValue.IsBitnamiPassword)
+            && !environment.ContainsKey(DefaultValue.PasswordVariable) && files.Length > 1;
+        string file = files[(isOfBitnami ? 1 : 0)..].LastOrDefault(Path.Exists, "");
         (string Place, EnabledPlugins Plugins)[] lists =
         [
             environment.ContainsKey(Instead) ? (Instead, EnabledPlugins.Parse(TakeVariable(Instead) ?? ""))

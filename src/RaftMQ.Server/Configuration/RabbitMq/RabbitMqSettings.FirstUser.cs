@@ -31,9 +31,9 @@ internal sealed partial class RabbitMqSettings
         }
 
         bool opensKnownPassword = password is null && user is not null && configuration.Logins.OpenFirstGuestLine is not null;
-        if (opensKnownPassword && keys.EmptyFile is { } file)
+        if (opensKnownPassword && FindDoubt() is { } doubt)
         {
-            warnings.Add($"guest can log in only from this machine, because {file} is empty and may have lost its first user");
+            warnings.Add($"guest can log in only from this machine, because {doubt}; set {DefaultValue.PasswordVariable}");
             configuration = configuration with { Logins = configuration.Logins with { OpenFirstGuestLine = null } };
         }
 
@@ -102,6 +102,19 @@ internal sealed partial class RabbitMqSettings
                 slip, $"{fault}, so the first user would be guest with its known password; set {DefaultValue.UserVariable} and "
                 + $"{DefaultValue.PasswordVariable}, or remove the variable");
         }
+    }
+
+    /// <summary>A sign that the owner expects another first user. It stops no start, because it may have other causes.</summary>
+    private string? FindDoubt()
+    {
+        // An older image has read this variable, and scripts still use it to add a user.
+        const string OfOlderImage = "RABBITMQ_PASS";
+        if (keys.Variables.GetValueOrDefault(OfOlderImage) is not (null or User.Guest))
+        {
+            return $"{OfOlderImage} gives no user a password";
+        }
+
+        return keys.EmptyFile is { } file ? $"{file} is empty, and may have lost its first user" : null;
     }
 
     /// <summary>Despite its name, Bitnami's variable keeps the first user on this machine in all protocols.</summary>

@@ -28,18 +28,19 @@ internal sealed partial class RabbitMqSettings
         {
             OpenFirstGuestLine = keys.TakeFlag(FirstGuestKey) == true ? keys.PlaceOf(FirstGuestKey) : null,
         };
-        if (logins.LoopbackUsers is not null)
+        if (logins.OpenGuestLine is not null)
         {
             keys.Override(Key);
             return configuration with { Logins = logins };
         }
 
+        // The two lists add up, so that neither can lift a restriction of the other.
         string? line = keys.Peek(Key) == None ? Key : keys.Peek(OfGuest) == "false" ? OfGuest : null;
         return configuration with
         {
             Logins = logins with
             {
-                LoopbackUsers = TakeSwitches(Key, usual: null),
+                LoopbackUsers = [.. TakeSwitches(Key, usual: null).Union(logins.LoopbackUsers ?? [])],
                 OpenGuestLine = line is null ? null : keys.PlaceOf(line),
             },
         };
@@ -52,12 +53,10 @@ internal sealed partial class RabbitMqSettings
     {
         const string Key = "auth_mechanisms";
         RequireAnyOf(Key, ["PLAIN"], "RaftMQ cannot turn off logins with a password");
-        string? external = Find("EXTERNAL");
-        bool offersExternal = external is not null && keys.Plugins.Has(EnabledPlugins.External)
-            && configuration is { TlsFolder: not null, Logins.AmqpExternal: null };
-        if (offersExternal)
+        string? external = Array.Find(keys.Below(Key), key => keys.Peek(key) == "EXTERNAL");
+        if (external is not null && configuration is { TlsFolder: not null, Logins.AmqpExternal: null } && HasWorkingExternal())
         {
-            keys.Take(external!);
+            keys.Take(external);
             configuration = configuration with { CertificateLogins = configuration.CertificateLogins.Add(Protocol.Amqp) };
         }
 
@@ -66,8 +65,25 @@ internal sealed partial class RabbitMqSettings
         // Leaving these two out refuses only clients without a password.
         keys.Override([.. keys.Below(Key).Where(key => keys.Peek(key) is "EXTERNAL" or "ANONYMOUS")]);
         return configuration;
+    }
 
-        string? Find(string mechanism) => Array.Find(keys.Below(Key), key => keys.Peek(key) == mechanism);
+    /// <summary>If the files describe RabbitMQ's own TLS, then their absent keys decide whether a certificate logs in.</summary>
+    private bool HasWorkingExternal()
+    {
+        const string NameKey = "ssl_cert_login_from";
+        if (keys.Below("ssl_options").Length == 0)
+        {
+            return true;
+        }
+
+        if (!keys.Plugins.Has(EnabledPlugins.External) || keys.Peek("ssl_options.verify") != "verify_peer")
+        {
+            return false;
+        }
+
+        return keys.Peek(NameKey) == "common_name" ? true : throw keys.Wrong(
+            NameKey, $"RaftMQ takes the user from the common name of a certificate; name your users so, and write {NameKey} = "
+            + "common_name");
     }
 
     /// <summary>Refuses a list with which RabbitMQ would not accept the logins that RaftMQ accepts.</summary>

@@ -1,4 +1,5 @@
 using System.Net;
+using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Testing.Http;
@@ -39,7 +40,7 @@ public sealed class AnonymousAccessTests
     }
 
     [Fact]
-    public async Task By_default_only_the_probes_and_the_command_line_need_no_credentials()
+    public async Task By_default_only_the_probes_and_our_own_clients_need_no_credentials()
     {
         await using TestCluster cluster =
             await TestCluster.StartWithAsync(1, plan => plan with { Access = plan.Access with { Policy = new() } });
@@ -57,5 +58,7 @@ public sealed class AnonymousAccessTests
         (await proxy.GetAsync("/status", TestContext.Current.CancellationToken)).StatusCode.ShouldBe(HttpStatusCode.Unauthorized);
         (await Commands.RunAsync("user", "list", "--url", $"{cluster.Urls[0]}")).Code.ShouldBe(0);
         await (await cluster.ConnectAsync()).DisposeAsync();
+        using var client = new RaftMQClient(new() { Nodes = cluster.Urls });
+        await client.CreateQueueAsync("jobs");
     }
 }

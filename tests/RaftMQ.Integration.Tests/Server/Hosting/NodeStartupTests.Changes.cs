@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using RaftMQ.Consensus;
 using RaftMQ.Integration.Tests.Cli;
+using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Integration.Tests.Server.Hosting;
 
@@ -225,10 +226,17 @@ public sealed partial class NodeStartupTests
     }
 
     [SlowFact]
-    public async Task A_file_that_no_setting_names_is_imported_only_into_a_new_cluster()
+    public async Task A_file_that_no_setting_names_gives_a_new_cluster_its_queues_but_never_users()
     {
+        _root.Write("etc/rabbitmq/definitions.json", """{"queues": [{"vhost": "/", "name": "found", "durable": true}]}""");
+        await using (RunningNode other = await StartedAsync("RAFTMQ_DATA_FOLDER=ROOT/other"))
+        {
+            (await other.SendAsync(HttpMethod.Get, "/api/queues/%2F/found", "guest:guest")).ShouldBe(HttpStatusCode.OK);
+        }
+
         _root.Write("etc/rabbitmq/definitions.json", Shop);
-        await using (RunningNode first = await StartedAsync())
+        await Should.ThrowAsync<ConfigurationException>(() => StartedAsync());
+        await using (RunningNode first = await StartedAsync("RAFTMQ_DEFINITIONS_PATH=ROOT/etc/rabbitmq/definitions.json"))
         {
             await ChangeAsync(first);
         }

@@ -12,6 +12,9 @@ public sealed class AccessReportTests : IDisposable
     private const string Conf = "etc/rabbitmq/rabbitmq.conf";
     private const string Tls = "RAFTMQ_TLS_FOLDER=tls";
     private const string Definitions = "RAFTMQ_DEFINITIONS_PATH=ROOT/";
+    private const string External = "auth_mechanisms.1 = PLAIN\nauth_mechanisms.2 = EXTERNAL\n";
+    private const string VerifyPeer =
+        "ssl_options.verify = verify_peer\nssl_options.fail_if_no_peer_cert = false\nssl_cert_login_from = common_name";
     private const string Nodes = "access to 7001 (nodes) from this machine only: anybody, as a node";
 
     private readonly FakeRoot _root = new();
@@ -38,6 +41,7 @@ public sealed class AccessReportTests : IDisposable
         (await ReportAsync(Container)).ShouldBe(
         [
             "access to 8080 (http), 5672 (amqp), 15672 (http) from other machines: users with their secret; guest:guest "
+                + "if that is its first password "
                 + $"(opened by line 5 of {_root.PathOf("etc/rabbitmq/" + ImageDefaults)}: raftmq.open_first_guest)",
             "access to 15692 (metrics) from other machines: anybody, without a login",
             Nodes,
@@ -57,7 +61,9 @@ public sealed class AccessReportTests : IDisposable
     [InlineData(false, "loopback_users.shop = false", "RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_PASS=secret")]
     [InlineData(false, null, "RAFTMQ_SECURITY_LOOPBACK_USERS=boss", "RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_PASS=secret")]
     [InlineData(false, " \n")]
+    [InlineData(false, null, "RABBITMQ_USER=shop", "RABBITMQ_PASS=secret")]
     [InlineData(false, "loopback_users.guest = true")]
+    [InlineData(false, "loopback_users.guest = true", "RAFTMQ_SECURITY_LOOPBACK_USERS=monitor")]
     [InlineData(false, "loopback_users.guest = false", Tls)]
     [InlineData(false, null, Tls)]
     [InlineData(false, null, "RABBITMQ_CONFIG_FILES=ROOT/own")]
@@ -73,7 +79,7 @@ public sealed class AccessReportTests : IDisposable
 
         string report = string.Join('\n', await ReportAsync([Container, .. variables]));
 
-        report.Contains("guest (opened by").ShouldBe(isOpen, report);
+        report.Contains("(opened by").ShouldBe(isOpen, report);
         report.ShouldNotContain("without credentials");
     }
 
@@ -86,6 +92,7 @@ public sealed class AccessReportTests : IDisposable
     [InlineData("[rabbitmq_shovel_management].", "", "15672 5672 8080")]
     [InlineData("[rabbitmq_management].", "", "5672", "RABBITMQ_ENABLED_PLUGINS=")]
     [InlineData("[rabbitmq_management].", "", "5672", "RABBITMQ_ENABLED_PLUGINS_FILE=ROOT/missing")]
+    [InlineData("[rabbitmq_management].", "", "1883 5672", "RABBITMQ_PLUGINS=rabbitmq_mqtt", "RABBITMQ_PASSWORD=secret")]
     [InlineData("[].", "", "15672 5672", "RAFTMQ_MANAGEMENT_LISTEN=0.0.0.0:15672")]
     public async Task A_port_opens_only_with_its_plugin_or_its_setting(
         string plugins, string conf, string ports, params string[] variables)
@@ -104,16 +111,18 @@ public sealed class AccessReportTests : IDisposable
     [InlineData("; anybody without credentials as guest", "RAFTMQ_SECURITY_ANONYMOUS=true")]
     [InlineData("; anybody without credentials as guest", "RAFTMQ_SECURITY_GUEST=anywhere")]
     [InlineData(": users with their secret; guest:guest", "RAFTMQ_SECURITY_GUEST=anywhere", "RAFTMQ_SECURITY_ANONYMOUS=false")]
-    [InlineData("; a stored guest; shop:guest", "RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_PASS=guest")]
+    [InlineData(" is stored; shop:guest", "RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_PASS=guest")]
     public async Task A_login_that_everybody_knows_is_named(string end, params string[] variables) =>
         (await ReportAsync(variables))[0].ShouldEndWith(end);
 
     [Theory]
     [InlineData("http mqtt", "")]
     [InlineData("amqp http mqtt", "", "RAFTMQ_SECURITY_AMQP_EXTERNAL=true")]
-    [InlineData("amqp http mqtt", "auth_mechanisms.1 = PLAIN\nauth_mechanisms.2 = EXTERNAL")]
-    [InlineData("http mqtt", "auth_mechanisms.1 = PLAIN\nauth_mechanisms.2 = EXTERNAL", "RABBITMQ_ENABLED_PLUGINS=")]
-    [InlineData("http", "auth_mechanisms.1 = PLAIN\nauth_mechanisms.2 = EXTERNAL\nssl_options.verify = verify_none")]
+    [InlineData("amqp http mqtt", External)]
+    [InlineData("amqp http mqtt", External + VerifyPeer)]
+    [InlineData("http mqtt", External + VerifyPeer, "RABBITMQ_ENABLED_PLUGINS=")]
+    [InlineData("http mqtt", External + "ssl_options.certfile = a")]
+    [InlineData("http", External + "ssl_options.verify = verify_none")]
     [InlineData("mqtt", "management.ssl.verify = verify_none")]
     [InlineData("http", "mqtt.ssl_cert_login = false")]
     public void A_certificate_logs_in_over_AMQP_only_on_request(string protocols, string conf, params string[] variables)

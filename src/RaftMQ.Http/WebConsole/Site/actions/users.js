@@ -11,8 +11,6 @@ const TOKEN_MS = 90 * 86_400_000;
 const ENDS_GUEST =
     'Clients without credentials, also this page, may be refused from now on. The setting security.guest of each node decides.';
 
-const isGuest = () => login.value.user?.name === 'guest';
-
 const ROLES = {
     none: 'none: only what its permissions allow',
     monitor: 'monitor: also sees the cluster and the connections',
@@ -36,7 +34,7 @@ export const addUser = () =>
             passwordField('Password', 'At least 8 characters. Without a password, the user needs a token or a certificate.'),
             roleField(),
         ],
-        loss: ({ name, role, password }) => (name === 'guest' || (role === 'admin' && password && isGuest()) ? ENDS_GUEST : ''),
+        loss: ({ name }) => (name === 'guest' ? ENDS_GUEST : ''),
         request: ({ name = 'NAME', ...body }) => api('PUT /v1/users/{user}', { user: name }, body),
         command: ({ name = 'NAME', role, password }) =>
             raftmq('user add', [name], { role, [password ? 'passwordStdin' : 'noPassword']: true }),
