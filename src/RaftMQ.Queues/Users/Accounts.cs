@@ -31,7 +31,10 @@ public sealed record Accounts
     /// <summary>Whether an administrator has a password. The guest does not count, because its password may be known.</summary>
     public bool HasAdminWithPassword => !AdminsWithPassword.IsEmpty;
 
-    /// <summary>Whether <see cref="HasAdminWithPassword"/> has ever become false again, since cluster version 4.</summary>
+    /// <summary>
+    /// Whether <see cref="HasAdminWithPassword"/> has ever become false again, since cluster version 4. Only the logins of the
+    /// last release read this, but it is a part of the state and of its hash.
+    /// </summary>
     public bool HasLostAdminPassword { get; internal init; }
 
     /// <summary>The names of the stored users with the role admin; derived.</summary>

@@ -280,7 +280,13 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
             string[] lines = text.Split('\n', StringSplitOptions.TrimEntries);
 
             // The content decides, because some files with Erlang terms are called rabbitmq.conf.
-            if (lines.FirstOrDefault(line => line is not ([] or ['%' or '#', ..])) is ['[', ..])
+            string? first = lines.FirstOrDefault(line => line is not ([] or ['%' or '#', ..]));
+            if (first is null && Path.GetExtension(file) == ".config")
+            {
+                throw new ConfigurationException(file, "the file has no settings; restore them, or write an empty list: [].");
+            }
+
+            if (first is ['[', ..])
             {
                 ReadTerms(file, ParseTerms(string.Join('\n', lines.SkipWhile(line => !line.StartsWith('['))), file));
             }

@@ -226,6 +226,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
     [InlineData("advanced.config", "[{rabbit, [{default_pass, <<>>}]}].", "the value is empty")]
     [InlineData("advanced.config", "[{rabbit, [{default_pass, {encrypted, <<\"a\">>}}]}].", "default_pass.1")]
     [InlineData("advanced.config", "[{rabbit, [{auth_backends, [{rabbit_auth_backend_http, internal}]}]}].", "its own users")]
+    [InlineData("advanced.config", "% a failed template", "the file has no settings")]
     [InlineData("advanced.config", "[{rabbit, [{default_pass}]}].", "write one list")]
     [InlineData("advanced.config", "[{rabbitmq_shovel, [{shovels, [{a, []}]}]}].", "rabbitmq_shovel.shovels.a")]
     [InlineData("advanced.config", "[{rabbitmq_management, [{listener, [{ip, {0,0,0,0,0,0,0,1}}]}]}].", "listener.ip")]
