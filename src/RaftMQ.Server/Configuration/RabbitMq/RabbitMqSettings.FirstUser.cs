@@ -9,6 +9,9 @@ internal sealed partial class RabbitMqSettings
     /// <summary>The names of the variables and keys that describe the first user and the first virtual host.</summary>
     private readonly List<string> _sources = [];
 
+    /// <summary>RabbitMQ creates no default user if it loads definitions, unless its management plugin loads them.</summary>
+    private bool _skipsFirstUser;
+
     /// <summary>Applies the default user and the default virtual host. A variable overrides a key, as in RabbitMQ.</summary>
     /// <exception cref="ConfigurationException">A value is invalid.</exception>
     public ServeConfiguration ApplyFirstUser(ServeConfiguration configuration)
@@ -28,6 +31,11 @@ internal sealed partial class RabbitMqSettings
         if (configuration.IsContainer)
         {
             configuration = WithWebAccess(configuration, DefaultValue.LoginOf(name, password).Name);
+        }
+
+        if (name is { Text: not User.Guest })
+        {
+            configuration = configuration with { Logins = configuration.Logins with { OpenFirstGuestLine = null } };
         }
 
         bool opensKnownPassword = password is null && user is not null && configuration.Logins.OpenFirstGuestLine is not null;
@@ -53,14 +61,15 @@ internal sealed partial class RabbitMqSettings
 
     private FirstUser? ChooseFirstUser(ServeConfiguration configuration, DefaultValue? givenName, DefaultValue? givenPassword)
     {
-        if (givenPassword?.Text is null or User.Guest && configuration.Definitions.MayNameUsers)
+        // Whoever names users in definitions does not expect another account with the known password.
+        bool hasUsers = configuration.Definitions.MayNameUsers;
+        if (_skipsFirstUser || (hasUsers && givenPassword?.Text is null or User.Guest))
         {
-            // RabbitMQ creates no default user if it loads definitions, so such a setup does not expect this open account.
-            if (_sources.Count > 0)
+            if (_sources.Count > 0 || !hasUsers)
             {
                 warnings.Add(
-                    $"{string.Join(", ", _sources)}: no user with the password {User.Guest} is created, because the definitions "
-                    + "name the users; add the user there, or choose another password");
+                    $"{string.Join(", ", _sources.DefaultIfEmpty(User.Guest))}: no first user is created beside definitions, "
+                    + "as in RabbitMQ; add the user to the definitions");
             }
 
             return null;

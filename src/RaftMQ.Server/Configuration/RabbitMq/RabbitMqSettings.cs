@@ -165,6 +165,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
                 $"RaftMQ does not download definitions; mount the file, and set {Setting.VariableOf(StartDefinitions.PathKey)}");
         }
 
+        _skipsFirstUser = names[..2].Any(name => keys.Peek(name) is not (null or None));
         string[] paths = [.. names.Select(name => keys.Take(name)?.Trim('"')).OfType<string>().Distinct()];
         if (paths.Count(path => path != None) > 1)
         {

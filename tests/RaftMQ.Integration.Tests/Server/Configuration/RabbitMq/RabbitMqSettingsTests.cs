@@ -33,7 +33,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
     [InlineData(Conf, "", Arguments + "-rabbit loopback_users [] load_definitions '\"ROOT/d.json\"'")]
     public void Definitions_are_found_wherever_RabbitMQ_names_them(string file, string text, params string[] variables)
     {
-        _root.Write("d.json", "{}");
+        _root.Write("d.json", """{"users": [{"name": "shop"}]}""");
         _root.Write(file, text);
 
         LoadedConfiguration loaded = _root.Load([Container, .. variables]);
@@ -52,6 +52,22 @@ public sealed class RabbitMqSettingsTests : IDisposable
 
         $"{_root.Load([Container, .. variables]).Configuration.LogLevel}".ShouldBe(level);
         Should.Throw<ConfigurationException>(() => _root.Load("RAFTMQ_LOG_LEVEL=loud")).Message.ShouldContain("debug, info");
+    }
+
+    [Theory]
+    [InlineData("load_definitions = ROOT/d.json", false)]
+    [InlineData("definitions.import_backend = local_filesystem\ndefinitions.local.path = ROOT/d.json", false)]
+    [InlineData("management.load_definitions = ROOT/d.json", true)]
+    [InlineData("load_definitions = ROOT/d.json", true, "RAFTMQ_DEFINITIONS_PATH=ROOT/d.json")]
+    public void The_first_user_is_left_out_where_RabbitMQ_leaves_it_out(string text, bool isCreated, params string[] variables)
+    {
+        _root.Write("d.json", "{}");
+        _root.Write(Conf, text);
+
+        LoadedConfiguration loaded = _root.Load([Container, "RABBITMQ_DEFAULT_PASS=secret", .. variables]);
+
+        (loaded.Configuration.Access.FirstUser is not null).ShouldBe(isCreated);
+        loaded.Warnings.Any(line => line.Contains("no first user is created")).ShouldBe(!isCreated);
     }
 
     [Fact]
