@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using RaftMQ.Queues.Patterns;
 
 namespace RaftMQ.Broker.Security;
@@ -10,10 +11,10 @@ public sealed record ChangedPattern(string User, uint VirtualHost, string Use, s
 }
 
 /// <summary>Finds the stored permissions that mean something else than when .NET's regular expressions checked them.</summary>
-public static class ChangedPatterns
+public static partial class ChangedPatterns
 {
     /// <summary>What .NET applies to characters, and RabbitMQ to bytes.</summary>
-    private static readonly string[] OfCharacters = [@"\w", @"\d", @"\s", @"\b", @"\x", "(?i", ".{", "]{"];
+    private static readonly string[] OfCharacters = [@"\w", @"\d", @"\s", @"\b", @"\x", "(?i", "]{"];
 
     /// <summary>Searches the accounts that a node knows now.</summary>
     public static IEnumerable<ChangedPattern> In(MessageBroker broker)
@@ -81,10 +82,14 @@ public static class ChangedPatterns
             return "has brackets within brackets, which now mean what they mean in RabbitMQ; check whom it permits";
         }
 
-        bool dependsOnEncoding = !Ascii.IsValid(pattern)
+        bool dependsOnEncoding = !Ascii.IsValid(pattern) || SingleCharacter().IsMatch(pattern)
             || Array.Exists(OfCharacters, part => pattern.Contains(part, StringComparison.OrdinalIgnoreCase));
         return dependsOnEncoding ? "now matches bytes, as in RabbitMQ; check it if you have names that are not ASCII" : null;
     }
+
+    /// <summary>A dot or a negated class without a star or a plus. It matched a character, and now matches a byte.</summary>
+    [GeneratedRegex(@"((?<![\\\[])\.|\[\^[^\]]{1,200}\])(?![*+\]])")]
+    private static partial Regex SingleCharacter();
 
     /// <summary>.NET reads <c>[a-z-[aeiou]]</c> as the letters without the vowels.</summary>
     private static bool HasSubtraction(string pattern) =>

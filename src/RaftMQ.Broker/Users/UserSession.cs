@@ -180,6 +180,28 @@ public sealed class UserSession(BrokerSession session)
         return (former?.Write, former?.Read) != (write, read) && await StoreAsync(permission, accounts);
     }
 
+    /// <summary>Requires that a user would get no topic through its own bindings that a new topic permission forbids.</summary>
+    /// <param name="accounts">The accounts without that permission.</param>
+    public async Task RequireNoForbiddenBindingAsync(TopicPermission topic, Accounts accounts)
+    {
+        if (topic.Read == Rights.AllNames || accounts.FindUser(topic.User) is not { Role: < UserRole.Admin } user
+            || !await session.ReadAsync(state => state.HasBindingsMadeBy(user.Name)))
+        {
+            return;
+        }
+
+        string host = $"{session.Node.Status.VirtualHosts.Find(topic.VirtualHost)?.Name}";
+        var rights = new Rights(user.Name, user.Role, accounts.Assuming(topic with { VirtualHostName = host }), user);
+        BindingInfo[] forbidden = await session.ListAsync(
+            topic.VirtualHost, state => state.BindingsMadeBy(user.Name), binding => binding.VirtualHost, isLarge: false,
+            binding => $"{binding.Exchange}" == topic.Exchange
+                && rights.MissingToBind(binding.VirtualHost, binding.Exchange, binding.RoutingKey) is not null);
+        if (forbidden.Length > 0)
+        {
+            throw new ProblemException(ForbiddenBindings(user.Name, forbidden));
+        }
+    }
+
     /// <summary>Removes the topic permission of a user for an exchange, or for all exchanges if the name is null.</summary>
     public Task DeleteTopicPermissionAsync(string user, uint virtualHost, string? exchange) =>
         ChangeAccountsAsync(new DeleteTopicPermission(user, virtualHost, exchange), user);
@@ -270,25 +292,10 @@ public sealed class UserSession(BrokerSession session)
         return await GetAccountsAsync();
     }
 
-    /// <summary>Sets a topic permission, unless the user would still get forbidden messages through its own binding.</summary>
     /// <returns>Whether the permission is new.</returns>
     private async Task<bool> StoreAsync(TopicPermission topic, Accounts accounts)
     {
-        if (topic.Read != Rights.AllNames && accounts.FindUser(topic.User) is { Role: < UserRole.Admin } user
-            && await session.ReadAsync(state => state.HasBindingsMadeBy(user.Name)))
-        {
-            string host = $"{session.Node.Status.VirtualHosts.Find(topic.VirtualHost)?.Name}";
-            var rights = new Rights(user.Name, user.Role, accounts.Assuming(topic with { VirtualHostName = host }), user);
-            BindingInfo[] forbidden = await session.ListAsync(
-                topic.VirtualHost, state => state.BindingsMadeBy(user.Name), binding => binding.VirtualHost, isLarge: false,
-                binding => $"{binding.Exchange}" == topic.Exchange
-                    && rights.MissingToBind(binding.VirtualHost, binding.Exchange, binding.RoutingKey) is not null);
-            if (forbidden.Length > 0)
-            {
-                throw new ProblemException(ForbiddenBindings(user.Name, forbidden));
-            }
-        }
-
+        await RequireNoForbiddenBindingAsync(topic, accounts);
         return (await session.ExecuteAsync(new SetTopicPermission(topic), topic.User)).Reply.Declared.IsNew;
     }
 

@@ -78,8 +78,8 @@ public readonly struct Batch
     public Enumerator GetEnumerator() => RequestsOf(_payload);
 
     /// <summary>
-    /// The requests in order, each with the user who sent it. The name is empty for a node's own request. User names appear only
-    /// in reports; the result of a request never depends on them.
+    /// The requests in order, each with the user who sent it. The name is empty for a node's own request. Reports, the trash and
+    /// bindings keep the name; the result of a request never depends on it.
     /// </summary>
     public IEnumerable<(Request Request, Utf8Text User)> WithUsers()
     {

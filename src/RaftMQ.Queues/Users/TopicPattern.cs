@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace RaftMQ.Queues.Users;
 
 /// <summary>
@@ -14,10 +16,19 @@ public sealed class TopicPattern(TopicPermission permission, string text, Dialec
     public const string VirtualHostVariable = "{vhost}";
     public const string ClientIdVariable = "{client_id}";
 
+    /// <summary>The cache is emptied at this size. A fleet of devices has only a few different patterns.</summary>
+    private const int MaxShared = 1_000;
+
+    /// <summary>Users with the same text share one automaton, which is larger than the memory that a user counts.</summary>
+    private static readonly ConcurrentDictionary<(string Text, Dialect Dialect), NameRegex?> Shared = [];
+
     private readonly bool _hasClientId = text.Contains(ClientIdVariable, StringComparison.Ordinal);
 
+    /// <summary>Whether an older release has stored a pattern that the parser refuses.</summary>
+    public bool IsRefused => Pattern.Regex is null;
+
     /// <summary>Compiled at the first use, because most users of a large fleet may never subscribe.</summary>
-    private Compiled Pattern => field ??= new Compiled(permission, Compile(text, out _, dialect));
+    private Compiled Pattern => field ??= new Compiled(permission, CompileShared());
 
     private TopicPattern OfVersion4 => field ??= new TopicPattern(permission, text, Dialect.Version4);
 
@@ -86,6 +97,16 @@ public sealed class TopicPattern(TopicPermission permission, string text, Dialec
         Span<byte> level = stackalloc byte[_hasClientId ? clientId.Length : 0];
         MqttTopics.SwapSeparators(clientId[..level.Length], level);
         return !level.IsEmpty && routingKey.IndexOf(level) >= 0;
+    }
+
+    private NameRegex? CompileShared()
+    {
+        if (Shared.Count >= MaxShared)
+        {
+            Shared.Clear();
+        }
+
+        return Shared.GetOrAdd((text, dialect), static key => Compile(key.Text, out _, key.Dialect));
     }
 
     /// <summary>

@@ -141,6 +141,21 @@ public sealed class TopicPermissionTests : MqttTest
     }
 
     [Fact]
+    public async Task A_session_keeps_its_messages_while_its_stored_pattern_is_refused()
+    {
+        Device anna = await LogInAsync("anna", "^of", properties: Lasting);
+        await anna.SubscribeAsync("#", 1);
+        await anna.DisconnectAsync();
+        await (await ConnectAsync("p")).PublishAsync("of/anna", "01");
+
+        Exception? refused = await Record.ExceptionAsync(() => LogInAsync("anna", @"^(of)\1?", Lasting, resumes: true));
+        anna = await LogInAsync("anna", "^of", Lasting, resumes: true);
+
+        refused.ShouldNotBeNull().Message.ShouldMatch("\"20..0087");
+        await anna.ExpectAsync("32 [ 'of/anna' 0001 00 01 ]");
+    }
+
+    [Fact]
     public async Task The_topics_of_the_node_need_a_permission_like_any_other()
     {
         Device device = await LogInAsync("anna", @"^\$SYS\.broker\.clients\.");

@@ -137,9 +137,16 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
             ImportStage.TopicPermissions, item,
             session => session.Users.SetTopicPermissionAsync(topic with { VirtualHost = host.Id }),
             IsAlone: IsBuiltInGuest(topic.User));
-        if (plan.Set(step) && _accounts.FindTopicPermission(topic.User, host.Id, topic.Exchange) is null)
+        TopicPermission? former = _accounts.FindTopicPermission(topic.User, host.Id, topic.Exchange);
+        if (plan.Set(step) && former is null)
         {
             plan.Limits.AddAccount(item, existing);
+        }
+
+        if (host.ExistingId is not null && former?.Read != topic.Read)
+        {
+            plan.Add(new ImportStep(
+                ImportStage.Checks, item, session => session.Users.RequireNoForbiddenBindingAsync(topic, _accounts)));
         }
     }
 

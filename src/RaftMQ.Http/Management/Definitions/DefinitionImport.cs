@@ -59,19 +59,28 @@ public static class DefinitionImport
             return plan.Notes.ToReport();
         }
 
+        await ForEachStepAsync(plan.Stages.Where(each => each.Key == ImportStage.Checks), step => TryAsync(plan, step, session));
+        if (plan.Notes.HasProblems)
+        {
+            return plan.Notes.ToReport();
+        }
+
         if (options.DryRun)
         {
             return await PreviewAsync(plan);
         }
 
-        await ForEachStepAsync(plan, step => ExecuteAsync(step, session));
+        await ForEachStepAsync(ChangesOf(plan), step => ExecuteAsync(step, session));
         changes?.Complete();
         return plan.Notes.ToReport();
     }
 
-    private static async Task ForEachStepAsync(ImportPlan plan, Func<ImportStep, Task> execute)
+    private static IEnumerable<IEnumerable<ImportStep>> ChangesOf(ImportPlan plan) =>
+        plan.Stages.Where(stage => stage.Key != ImportStage.Checks);
+
+    private static async Task ForEachStepAsync(IEnumerable<IEnumerable<ImportStep>> stages, Func<ImportStep, Task> execute)
     {
-        foreach (IGrouping<ImportStage, ImportStep> stage in plan.Stages)
+        foreach (IEnumerable<ImportStep> stage in stages)
         {
             IEnumerable<ImportStep[]> alone = stage.Where(step => step.IsAlone).Chunk(1);
             foreach (ImportStep[] steps in alone.Concat(stage.Where(step => !step.IsAlone).Chunk(AtOnce)))
@@ -84,20 +93,21 @@ public static class DefinitionImport
     /// <summary>Executes the steps on a copy of the state. A step at which the import would stop refuses the file.</summary>
     private static async Task<ImportReport> PreviewAsync(ImportPlan plan)
     {
-        Preview preview = await Preview.OfAsync(plan.Session, copy => ForEachStepAsync(plan, step => TryAsync(step, copy)));
+        Preview preview = await Preview.OfAsync(
+            plan.Session, copy => ForEachStepAsync(ChangesOf(plan), step => TryAsync(plan, step, copy)));
         return plan.Notes.ToReport() with { Preview = plan.Notes.HasProblems ? null : PreviewReport.Of(preview, plan.Session) };
+    }
 
-        async Task TryAsync(ImportStep step, BrokerSession copy)
+    /// <summary>Executes a step that changes nothing in the cluster. Its refusal becomes a problem of the file.</summary>
+    private static async Task TryAsync(ImportPlan plan, ImportStep step, BrokerSession session)
+    {
+        try
         {
-            try
-            {
-                await step.ExecuteAsync(copy);
-            }
-            catch (ProblemException refused) when (
-                refused.Problem.Reason is { Status: < 500 } reason && reason != Reason.Overloaded)
-            {
-                plan.Notes.RefuseConcurrently(step.Item, refused.Problem.Text);
-            }
+            await step.ExecuteAsync(session);
+        }
+        catch (ProblemException refused) when (refused.Problem.Reason is { Status: < 500 } reason && reason != Reason.Overloaded)
+        {
+            plan.Notes.RefuseConcurrently(step.Item, refused.Problem.Text, dependsOnClients: step.Stage == ImportStage.Checks);
         }
     }
 

@@ -27,12 +27,12 @@ internal sealed class ImportNotes(ImportOptions options)
     /// <summary>Refuses the file because of an invalid item.</summary>
     public void Refuse(ImportItem item, string text) => Add(_problems, item.NoteOf(text));
 
-    /// <summary>Like <see cref="Refuse"/>, for the steps of a dry run, which run concurrently.</summary>
-    public void RefuseConcurrently(ImportItem item, string text)
+    /// <summary>Like <see cref="Refuse"/>, for checks and for the steps of a dry run, which run concurrently.</summary>
+    public void RefuseConcurrently(ImportItem item, string text, bool dependsOnClients)
     {
         lock (_warnings)
         {
-            Refuse(item, text);
+            Add(_problems, item.NoteOf(text) with { DependsOnClients = dependsOnClients });
         }
     }
 

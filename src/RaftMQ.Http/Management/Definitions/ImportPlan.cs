@@ -332,6 +332,8 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
 /// <summary>The order of an import. Whatever restricts comes before what it restricts.</summary>
 internal enum ImportStage
 {
+    /// <summary>Steps that change nothing. They read what the plan does not know, and may refuse the file.</summary>
+    Checks,
     VirtualHosts,
     Limits,
     Policies,

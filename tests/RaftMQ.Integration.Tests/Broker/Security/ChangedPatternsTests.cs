@@ -13,6 +13,8 @@ public sealed class ChangedPatternsTests
     [InlineData("^t[[:digit:]]", "brackets within brackets", false)]
     [InlineData("^[a-z-[aeiou]]", "brackets within brackets", false)]
     [InlineData(@"^\w+$", "matches bytes", false)]
+    [InlineData(@"^(?!t.\.)", "matches bytes", false)]
+    [InlineData(@"^(?!t[^.]\.)", "matches bytes", false)]
     [InlineData("^[äö]", "matches bytes", false)]
     public void A_pattern_whose_meaning_changes_is_named(string pattern, string change, bool isNamedAtEachStart)
     {
@@ -26,6 +28,7 @@ public sealed class ChangedPatternsTests
 
     [Theory]
     [InlineData("")]
+    [InlineData("^a[.][^.]+$")]
     [InlineData(@"^(amq\.gen.*|orders-[a-z]+-[0-9]+)$")]
     [InlineData(@"^(?!secret){username}\.")]
     public void A_usual_pattern_is_not_named(string pattern) =>

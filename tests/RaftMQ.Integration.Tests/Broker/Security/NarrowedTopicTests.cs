@@ -46,6 +46,20 @@ public sealed class NarrowedTopicTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_import_with_such_a_change_is_refused_before_its_first_step()
+    {
+        await BindAsync("partner", "#");
+
+        Reply refused = await _node.As("admin").Post("/api/definitions", """
+            {"queues": [{"vhost": "/", "name": "new", "durable": true}],
+             "topic_permissions": [{"user": "partner", "vhost": "/", "exchange": "amq.topic", "write": "", "read": "^news"}]}
+            """);
+
+        (refused.Status, (await _node.As("admin").Get("/v1/queues/new")).Status).ShouldBe((400, 404));
+        refused.Body.ShouldContain("through its bindings");
+    }
+
+    [Fact]
     public async Task A_worker_that_may_bind_nothing_still_reads_the_queue_that_others_have_bound()
     {
         await _node.AddUserAsync("deployer");
