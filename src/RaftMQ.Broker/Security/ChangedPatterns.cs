@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using RaftMQ.Queues.Patterns;
 
 namespace RaftMQ.Broker.Security;
@@ -11,10 +10,14 @@ public sealed record ChangedPattern(string User, uint VirtualHost, string Use, s
 }
 
 /// <summary>Finds the stored permissions that mean something else than when .NET's regular expressions checked them.</summary>
-public static partial class ChangedPatterns
+public static class ChangedPatterns
 {
     /// <summary>What .NET applies to characters, and RabbitMQ to bytes.</summary>
     private static readonly string[] OfCharacters = [@"\w", @"\d", @"\s", @"\b", @"\x", "(?i", "]{"];
+
+    /// <summary>A dot or a negated class without a star or a plus. It matched a character, and now matches a byte.</summary>
+    private static readonly NameRegex SingleCharacter =
+        RegexParser.Compile(Utf8Text.Of(@"((?<![\\\[])\.|\[\^[^\]]+\])(?![*+\]])"), out _)!;
 
     /// <summary>Searches the accounts that a node knows now.</summary>
     public static IEnumerable<ChangedPattern> In(MessageBroker broker)
@@ -82,14 +85,16 @@ public static partial class ChangedPatterns
             return "has brackets within brackets, which now mean what they mean in RabbitMQ; check whom it permits";
         }
 
-        bool dependsOnEncoding = !Ascii.IsValid(pattern) || SingleCharacter().IsMatch(pattern)
+        bool dependsOnEncoding = !Ascii.IsValid(pattern) || HasSingleCharacter(pattern)
             || Array.Exists(OfCharacters, part => pattern.Contains(part, StringComparison.OrdinalIgnoreCase));
         return dependsOnEncoding ? "now matches bytes, as in RabbitMQ; check it if you have names that are not ASCII" : null;
     }
 
-    /// <summary>A dot or a negated class without a star or a plus. It matched a character, and now matches a byte.</summary>
-    [GeneratedRegex(@"((?<![\\\[])\.|\[\^[^\]]{1,200}\])(?![*+\]])")]
-    private static partial Regex SingleCharacter();
+    private static bool HasSingleCharacter(string pattern)
+    {
+        long steps = 0;
+        return SingleCharacter.Matches(Encoding.UTF8.GetBytes(pattern), ref steps);
+    }
 
     /// <summary>.NET reads <c>[a-z-[aeiou]]</c> as the letters without the vowels.</summary>
     private static bool HasSubtraction(string pattern) =>

@@ -158,7 +158,13 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             return configuration with { Definitions = definitions };
         }
 
-        if (keys.Take(Backend) is { } backend && !backend.EndsWith("local_filesystem", StringComparison.Ordinal))
+        string? backend = keys.Take(Backend);
+        if (backend is null && keys.Peek(names[0]) is not null)
+        {
+            throw keys.Wrong(names[0], $"RabbitMQ does not start with this key alone; add {Backend} = local_filesystem");
+        }
+
+        if (backend is not null && !backend.EndsWith("local_filesystem", StringComparison.Ordinal))
         {
             throw keys.Wrong(
                 Backend,

@@ -25,7 +25,10 @@ public sealed class RabbitMqSettingsTests : IDisposable
     [InlineData(Conf, "load_definitions = \"$(RABBITMQ_X)/d.json\"", "RABBITMQ_X=ROOT")]
     [InlineData("etc/rabbitmq/conf.d/9.conf", "definitions.import_backend = local_filesystem\ndefinitions.local.path = ROOT")]
     [InlineData("etc/rabbitmq/rabbitmq.config", "%% [\n[{rabbitmq_management, [{load_definitions, \"ROOT/d.json\"}]}].")]
-    [InlineData("etc/rabbitmq/advanced.config", "[{rabbit, [{definitions, [{local_path, <<\"ROOT/d.json\">>}]}]}].")]
+    [InlineData("etc/rabbitmq/advanced.config", """
+        [{rabbit, [{definitions, [{import_backend, rabbit_definitions_import_local_filesystem},
+                                  {local_path, <<"ROOT/d.json">>}]}]}].
+        """)]
     [InlineData(Conf, "[\n{rabbit, [{load_definitions, \"ROOT/d.json\"} % c\n]}].")]
     [InlineData("my.conf", "load_definitions = ROOT/d.json", "RABBITMQ_CONFIG_FILE=ROOT/my")]
     [InlineData(Conf, "", Arguments + "-rabbitmq_management load_definitions \"ROOT/d.json\"")]
@@ -391,6 +394,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
     [InlineData("auth_mechanisms.1 = AMQPLAIN", "or name PLAIN")]
     [InlineData("listeners.tcp = none", "listeners.tcp: RabbitMQ's configuration forbids AMQP in clear text")]
     [InlineData("default_pass = $(UNSET)", "refers to the variable UNSET, which is not set")]
+    [InlineData("definitions.local.path = d.json", "add definitions.import_backend = local_filesystem")]
     [InlineData("definitions.import_backend = https", "RaftMQ does not download definitions")]
     [InlineData("a = 1\ndefault_pass", "line 2 is neither a comment nor of the form key = value")]
     [InlineData("[{rabbit, [}].", "these are not Erlang terms")]
