@@ -32,7 +32,9 @@ internal sealed class Device : IDisposable
     {
         Device device = await OpenAsync(cluster, node);
         await device.SendAsync(Connect(id, properties, flags, rest));
-        (await device.ReadAsync()).ShouldNotBeNull().ShouldMatch($"^20..{(resumes ? "01" : "00")}00");
+
+        // The length has two bytes if its first one has the highest bit.
+        (await device.ReadAsync()).ShouldNotBeNull().ShouldMatch($"^20([0-7].|[89A-F]...){(resumes ? "01" : "00")}00");
         return device;
     }
 
