@@ -30,6 +30,9 @@ updates:
       - dependency-name: oauth4webapi
       - dependency-name: preact
       - dependency-name: uplot
+      # openapi-typescript needs version 5. The check itself uses the alias @typescript/native.
+      - dependency-name: typescript
+        update-types: ["version-update:semver-major"]
     groups:
       npm:
         update-types: [minor, patch]

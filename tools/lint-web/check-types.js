@@ -3,24 +3,32 @@
 import { relative } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { isElementAccessExpression, isObjectBindingPattern, isPropertyAccessExpression } from '@typescript/native/ast/is';
+import { createFileSystemLayer } from '@typescript/native/fs';
+import { API, flattenDiagnosticMessage, TypeFlags } from '@typescript/native/sync';
 import openApiTypes, { astToString } from 'openapi-typescript';
-import ts from 'typescript';
 import { withoutTemplates } from './templates.js';
 
-const program = createProgram(await typesOf(process.argv[2]));
-const files = program.getSourceFiles().filter(({ fileName }) => !/\/(node_modules\/|openapi\.d\.ts$)/.test(fileName));
+const pathOf = name => fileURLToPath(new URL(name, import.meta.url));
+
+using api = new API();
+const { program, checker } = openProject(await typesOf(process.argv[2]));
+const files = program
+    .getRootFileNames()
+    .filter(name => !/\/(node_modules\/|openapi\.d\.ts$)/.test(name))
+    .map(name => program.getSourceFile(name));
 const diagnostics = [
     ...program.getConfigFileParsingDiagnostics(),
-    ...program.getOptionsDiagnostics(),
+    ...program.getProgramDiagnostics(),
     ...program.getSyntacticDiagnostics(),
-    ...files.flatMap(file => program.getSemanticDiagnostics(file)),
+    ...program.getSemanticDiagnostics(files.map(file => file.fileName)),
 ];
 
 // An error makes its expression `any`, so look for `any` only if there is no error.
 const errors = diagnostics.length > 0 ? diagnostics : files.flatMap(untypedValuesIn);
-for (const { file, start, messageText } of errors) {
-    const place = file ? `${relative('.', file.fileName)}:${file.getLineAndCharacterOfPosition(start).line + 1}: ` : '';
-    console.error(place + ts.flattenDiagnosticMessageText(messageText, '\n'));
+for (const error of errors) {
+    const place = error.startPosition ? `${relative('.', error.fileName)}:${error.startPosition.line + 1}: ` : '';
+    console.error(place + flattenDiagnosticMessage(error, '\n'));
 }
 
 console.log(`Checked the types of ${files.length} files. Errors: ${errors.length}.`);
@@ -32,39 +40,33 @@ async function typesOf(document) {
     return `${astToString(await openApiTypes(pathToFileURL(document), options))}\nexport as namespace Api;`;
 }
 
-function createProgram(generatedTypes) {
-    const configuration = fileURLToPath(new URL('tsconfig.json', import.meta.url));
-    const {
-        fileNames,
-        options,
-        errors: configFileParsingDiagnostics,
-    } = ts.getParsedCommandLineOfConfigFile(configuration, {}, ts.sys);
-    const host = ts.createCompilerHost(options);
+function openProject(generatedTypes) {
+    const configuration = pathOf('tsconfig.json');
+    const scripts = api.parseConfigFile(configuration).fileNames.filter(name => name.endsWith('.js'));
+    const rewritten = scripts.map(name => {
+        using parsed = api.createSourceFileFromFile(name);
+        return [name, withoutTemplates(parsed.sourceFile)];
+    });
 
     // With the vendored libraries hidden, TypeScript finds their types in libraries.d.ts.
-    host.fileExists = name => !name.includes('/Site/vendor/') && ts.sys.fileExists(name);
-    host.readFile = name => {
-        if (name.endsWith('/openapi.d.ts')) {
-            return generatedTypes;
-        }
-
-        return name.endsWith('.js') ? withoutTemplates(name, ts.sys.readFile(name)) : ts.sys.readFile(name);
-    };
-    return ts.createProgram({ rootNames: fileNames, options, host, configFileParsingDiagnostics });
+    const fileSystem = createFileSystemLayer([...rewritten, [pathOf('openapi.d.ts'), generatedTypes]], {
+        removedPaths: [pathOf('../../src/RaftMQ.Http/WebConsole/Site/vendor')],
+    });
+    return api.createSnapshot({ openProjects: [configuration], fileSystem }).getProjects()[0];
 }
 
 /** `noImplicitAny` misses the `any` that a library returns, for example JSON.parse. Every field of such a value would pass. */
 function untypedValuesIn(file) {
-    const checker = program.getTypeChecker();
     const found = [];
     function visit(node) {
-        const owner = ts.isPropertyAccessExpression(node) || ts.isElementAccessExpression(node) ? node.expression : null;
-        const value = ts.isObjectBindingPattern(node) ? node : owner;
-        if (value && checker.getTypeAtLocation(value).flags & ts.TypeFlags.Any) {
-            found.push({ file, start: value.getStart(), messageText: `Declare the type of '${value.getText()}'. It is 'any'.` });
+        const owner = isPropertyAccessExpression(node) || isElementAccessExpression(node) ? node.expression : null;
+        const value = isObjectBindingPattern(node) ? node : owner;
+        if (value && checker.getTypeAtLocation(value).flags & TypeFlags.Any) {
+            const text = `Declare the type of '${value.getText()}'. It is 'any'.`;
+            found.push({ fileName: file.fileName, startPosition: file.getLineAndCharacterOfPosition(value.getStart()), text });
         }
 
-        ts.forEachChild(node, visit);
+        node.forEachChild(visit);
     }
 
     visit(file);

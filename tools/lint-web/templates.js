@@ -1,8 +1,8 @@
 // TypeScript does not look inside a tagged template, so it would not see the properties of a component. This module rewrites
 // each template as calls, only for the check. Each expression stays on its line.
 //   html`<p><${Count} value=${n} /></p>`   becomes   html(html.element({"children": (Count)({"value": (n)})}))
+import { isTaggedTemplateExpression } from '@typescript/native/ast/is';
 import htm from 'htm';
-import ts from 'typescript';
 
 // While htm parses a template, "\0 7 \0" stands for expression number 7.
 const PLACEHOLDER = /\0 (\d+) \0/g;
@@ -10,21 +10,18 @@ const SPREAD = '...';
 
 const parse = htm.bind((tag, properties, ...children) => ({ tag, properties, children }));
 
-/** Returns the source with calls in place of all `html` templates. */
-export function withoutTemplates(fileName, source) {
-    const file = ts.createSourceFile(fileName, source, ts.ScriptTarget.Latest);
+/** Returns the text of a parsed file, with calls in place of all `html` templates. */
+export function withoutTemplates(file) {
+    const source = file.text;
     const lineOf = position => file.getLineAndCharacterOfPosition(position).line;
 
     function rewrite(node) {
-        if (ts.isTaggedTemplateExpression(node) && node.tag.getText(file) === 'html') {
-            return rewriteTemplate(node.template);
+        let [text, position] = ['', node.pos];
+        for (const found of templatesIn(node)) {
+            text += source.slice(position, found.getStart(file)) + rewriteTemplate(found.template);
+            position = found.end;
         }
 
-        let [text, position] = ['', node.getStart(file)];
-        ts.forEachChild(node, child => {
-            text += source.slice(position, child.getStart(file)) + rewrite(child);
-            position = child.end;
-        });
         return text + source.slice(position, node.end);
     }
 
@@ -44,7 +41,7 @@ export function withoutTemplates(fileName, source) {
             .join(', ')
             .replace(PLACEHOLDER, (_, index) => {
                 const { expression } = spans[index];
-                const breaks = breaksBefore(expression.getStart(file));
+                const breaks = breaksBefore(expression.pos);
                 const code = rewrite(expression);
                 line += code.split('\n').length - 1;
                 return `(${breaks}${code})`;
@@ -52,7 +49,19 @@ export function withoutTemplates(fileName, source) {
         return `html(${calls}${breaksBefore(template.end)})`;
     }
 
-    return source.slice(0, file.getStart()) + rewrite(file);
+    return rewrite(file);
+}
+
+/** The outermost `html` templates, in their order. */
+function* templatesIn(node) {
+    if (isTaggedTemplateExpression(node) && node.tag.getText() === 'html') {
+        yield node;
+        return;
+    }
+
+    for (const child of node.childrenIter()) {
+        yield* templatesIn(child);
+    }
 }
 
 // htm converts an expression to a text, or copies its properties for `...${expression}`.
