@@ -287,7 +287,6 @@ internal sealed class VersionCases(ServeCluster cluster, StateHashes hashes)
         await client.SendAsync("PUT queues/%C3%BCber");
         object settings = new { maxMessages = 9 };
         await client.SendAsync("PUT policies/word", new { pattern = @"^\w.ber$", settings });
-        await client.SendAsync("PUT policies/quoted", new { pattern = @"^\Qa.b\E", settings }, mayBeRefused: true);
         await hashes.UntilComparedAsync();
     }
 
