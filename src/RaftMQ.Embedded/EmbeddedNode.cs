@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
-using RaftMQ.Broker.Security;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.Security;
 using RaftMQ.Broker.Session;
 using RaftMQ.Contracts;
 using RaftMQ.Embedded.Idle;

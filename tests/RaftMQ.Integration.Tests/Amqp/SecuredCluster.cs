@@ -14,9 +14,11 @@ internal static class SecuredCluster
     public const string Password = "correct horse";
 
     /// <summary>Starts nodes with a fast password hash.</summary>
-    public static Task<TestCluster> StartAsync(int nodes = 1, AccessOptions? access = null) =>
-        TestCluster.StartAsync(
-            nodes, access: (access ?? new AccessOptions { Policy = AccessPolicy.ForDevelopment }) with { PasswordCost = HashCost.Fast });
+    public static Task<TestCluster> StartAsync(int nodes = 1, AccessOptions? access = null)
+    {
+        access ??= new AccessOptions { Policy = AccessPolicy.ForDevelopment };
+        return TestCluster.StartAsync(nodes, access: access with { PasswordCost = HashCost.Fast });
+    }
 
     public static async Task DoAsync<T>(this TestCluster cluster, T operation)
         where T : IOperation
