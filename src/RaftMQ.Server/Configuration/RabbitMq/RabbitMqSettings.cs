@@ -149,7 +149,9 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
     private ServeConfiguration WithDefinitions(ServeConfiguration configuration, string folder)
     {
         const string Backend = "definitions.import_backend";
-        string[] names = ["definitions.local.path", "load_definitions", "management.load_definitions"];
+        const string LocalPath = "definitions.local.path";
+        const string OfPlugin = "management.load_definitions";
+        string[] names = [LocalPath, "load_definitions", OfPlugin];
         StartDefinitions definitions =
             configuration.Definitions with { ImportsAll = keys.TakeFlag("definitions.skip_if_unchanged") == false };
         if (definitions.Location is not null)
@@ -159,9 +161,9 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         }
 
         string? backend = keys.Take(Backend);
-        if (backend is null && keys.Peek(names[0]) is not null)
+        if (backend is null && keys.Peek(LocalPath) is not null)
         {
-            throw keys.Wrong(names[0], $"RabbitMQ does not start with this key alone; add {Backend} = local_filesystem");
+            throw keys.Wrong(LocalPath, $"RabbitMQ does not start with this key alone; add {Backend} = local_filesystem");
         }
 
         if (backend is not null && !backend.EndsWith("local_filesystem", StringComparison.Ordinal))
@@ -171,7 +173,12 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
                 $"RaftMQ does not download definitions; mount the file, and set {Setting.VariableOf(StartDefinitions.PathKey)}");
         }
 
-        _skipsFirstUser = names[..2].Any(name => keys.Peek(name) is not (null or None));
+        if (keys.Peek(OfPlugin) is not (null or None) && !keys.Plugins.Has(EnabledPlugins.Management))
+        {
+            throw keys.Wrong(OfPlugin, $"this key needs {EnabledPlugins.Management} in enabled_plugins; or use load_definitions");
+        }
+
+        _skipsFirstUser = names.Except([OfPlugin]).Any(name => keys.Peek(name) is not (null or None));
         string[] paths = [.. names.Select(name => keys.Take(name)?.Trim('"')).OfType<string>().Distinct()];
         if (paths.Count(path => path != None) > 1)
         {

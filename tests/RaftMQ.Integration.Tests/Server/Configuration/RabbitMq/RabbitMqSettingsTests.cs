@@ -221,6 +221,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
     [InlineData("management.ssl.verify = verify_peer", "management.ssl.verify: with this key alone", "RAFTMQ_TLS_FOLDER=tls")]
     [InlineData("ssl_options.verify = verify_pear", "ssl_options.verify: write verify_peer", "RAFTMQ_TLS_FOLDER=tls")]
     [InlineData("default_user = shop", "default_user: this user has no password")]
+    [InlineData("management.load_definitions = a", "management.load_definitions: this key needs", "RABBITMQ_ENABLED_PLUGINS=")]
     [InlineData("proxy_protocol = true", "proxy_protocol: RaftMQ cannot obey this key; name the addresses")]
     [InlineData("listeners.tcp.2 = 5673\nlisteners.tcp.default = 5672", "listeners.tcp.2: RaftMQ cannot obey")]
     [InlineData("default_policies.operator.a.max_length = 5", "default_policies.operator.a.max_length: RaftMQ cannot obey")]
