@@ -33,7 +33,12 @@ internal sealed record DefaultValue(string Source, string Text)
     /// </summary>
     public static string? FindSlip(IReadOnlyDictionary<string, string> environment) => environment
         .Where(each => each.Value != User.Guest && IsAboutLogin(each.Key.ToUpperInvariant()))
-        .Select(each => each.Key).Order(StringComparer.Ordinal).FirstOrDefault();
+        .Select(each => each.Key).Except(AreBothEmpty(environment) ? [UserVariable, PasswordVariable] : [])
+        .Order(StringComparer.Ordinal).FirstOrDefault();
+
+    /// <summary>Public Compose files pass on both variables as <c>${NAME:-}</c>, and mean the guest by default.</summary>
+    public static bool AreBothEmpty(IReadOnlyDictionary<string, string> environment) =>
+        environment.GetValueOrDefault(UserVariable) is "" && environment.GetValueOrDefault(PasswordVariable) is "";
 
     /// <summary>Reads a variable, or else the file that the variable with <c>_FILE</c> names. Null if neither is set.</summary>
     /// <param name="read">Returns the value of a variable, or null.</param>

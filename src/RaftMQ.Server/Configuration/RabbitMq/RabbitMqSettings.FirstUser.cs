@@ -111,6 +111,12 @@ internal sealed partial class RabbitMqSettings
                 slip, $"{fault}, so the first user would be guest with its known password; set {DefaultValue.UserVariable} and "
                 + $"{DefaultValue.PasswordVariable}, or remove the variable");
         }
+
+        if (DefaultValue.AreBothEmpty(keys.Variables))
+        {
+            warnings.Add(
+                $"{DefaultValue.UserVariable} and {DefaultValue.PasswordVariable} are both empty, so they name no first user");
+        }
     }
 
     /// <summary>A sign that the owner expects another first user. It stops no start, because it may have other causes.</summary>
