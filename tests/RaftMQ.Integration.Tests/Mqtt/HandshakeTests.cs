@@ -159,7 +159,7 @@ public sealed class HandshakeTests : MqttTest
         await three.SendAsync("10 [ 'MQTT' 04 00 0000 'three' ]");
         await five.SendAsync(Connect("five", Lasting));
 
-        await TestCluster.EventuallyAsync(() => cluster.Clients.Count == 2);
+        await TestCluster.EventuallyAsync(() => cluster.Clients.All.Count == 2);
         foreach (IListedClient client in cluster.Clients.All)
         {
             $"{client.VirtualHost.Name}".ShouldBe("devices");
@@ -235,7 +235,7 @@ public sealed class HandshakeTests : MqttTest
 
         await device.SendAsync($"10 [ {connect} ]");
 
-        await TestCluster.EventuallyAsync(() => Cluster.Clients.Count == 1);
+        await TestCluster.EventuallyAsync(() => Cluster.Clients.All.Count == 1);
         IListedClient listed = Cluster.Clients.All[0];
         Describe(listed.Properties).ShouldBe($"connection_name=a client_id=a {shown}");
         (listed.Mechanism, listed.HeartbeatSeconds).ShouldBe((mechanism, 9));

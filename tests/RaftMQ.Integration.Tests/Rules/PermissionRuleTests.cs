@@ -84,6 +84,9 @@ public sealed class PermissionRuleTests
             using RawChannel channel = await host.ConnectAsync(user, Password);
             foreach (Grant grant in input.Grants)
             {
+                // A topic permission is refused while the user has a binding that it forbids.
+                await host.SendAsync(HttpMethod.Delete, $"/api/exchanges/~/{Topics}");
+                await host.PostAsync("/api/definitions/~", Definitions);
                 await GrantAsync(host, user, grant);
                 foreach (Attempt attempt in input.Attempts)
                 {
