@@ -16,6 +16,13 @@ public sealed class Sasl(ConnectionContext client, bool offersAnonymous, bool of
         (offersAmqPlain ? "PLAIN AMQPLAIN" : "PLAIN") + (_certificate is null ? "" : " EXTERNAL")
         + (offersAnonymous ? " ANONYMOUS" : "");
 
+    /// <summary>
+    /// What to record if the client leaves instead of choosing a mechanism; null for nothing. A library that finds no EXTERNAL
+    /// closes its socket, so no refusal can reach it.
+    /// </summary>
+    public string? AdviceIfClientLeaves => client.Features.Get<IgnoredCertificate>() is null ? null
+        : "the client has a certificate, but left without a login; to offer EXTERNAL, set security.amqpExternal";
+
     /// <summary>Reads the response of the client.</summary>
     public SaslResult Read(string mechanism, ReadOnlyMemory<byte> response) => mechanism switch
     {
@@ -47,6 +54,9 @@ public sealed class Sasl(ConnectionContext client, bool offersAnonymous, bool of
         return (user, password);
     }
 }
+
+/// <summary>A feature of a connection whose certificate names a user, but is no login at this port.</summary>
+public sealed class IgnoredCertificate;
 
 /// <param name="Refusal">Why the client cannot use the mechanism; null if it can.</param>
 public readonly record struct SaslResult(Credentials Credentials, string? Refusal = null);

@@ -60,7 +60,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
             writer.LongBytes(Encoding.ASCII.GetBytes(_sasl.Mechanisms));
             writer.LongBytes("en_US"u8);
         }));
-        BrokerSession login = await LogInAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionStartOk));
+        BrokerSession login = await LogInAsync(await ReadStartOkAsync());
         connection.Errors.User = login.Caller.Login.User;
         connection.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionTune, writer =>
         {
@@ -102,6 +102,19 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         .. connection.ServerProperties(),
         new("capabilities", FieldTable.Of(Capabilities.Select(name => new KeyValuePair<string, object?>(name, true)))),
     ]);
+
+    private async Task<ReadOnlyMemory<byte>> ReadStartOkAsync()
+    {
+        try
+        {
+            return await frames.ReadMethodAsync(AmqpMethod.ConnectionStartOk);
+        }
+        catch (Exception left) when (left is not AmqpException && _sasl.AdviceIfClientLeaves is { } advice)
+        {
+            connection.Errors.RecordAbort(advice);
+            throw;
+        }
+    }
 
     private async Task<BrokerSession> LogInAsync(ReadOnlyMemory<byte> arguments)
     {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Security.Authentication;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using RaftMQ.Connections;
 
 namespace RaftMQ.Server.Security;
 
@@ -161,6 +162,10 @@ internal sealed class ClientTls(NodeCertificates certificates, NodeSettings sett
             if (logsIn || (login is { IsNode: true } && protocol == Protocol.Http))
             {
                 connection.Features.Set(login);
+            }
+            else if (login is not null)
+            {
+                connection.Features.Set(new IgnoredCertificate());
             }
 
             bool isRefused = problem is not null && (logsIn || settings.VerifiesAllCertificates);
