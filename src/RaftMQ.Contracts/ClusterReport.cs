@@ -57,5 +57,8 @@ public sealed record ClusterReport
 
 /// <summary>Source-generated JSON for <see cref="ClusterReport"/>.</summary>
 [JsonSerializable(typeof(ClusterReport))]
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true)]
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    RespectNullableAnnotations = true)]
 public sealed partial class ClusterReportJson : JsonSerializerContext;

@@ -115,5 +115,7 @@ public sealed record MemberReport(
 
 /// <summary>Source-generated JSON for <see cref="NodeReport"/>.</summary>
 [JsonSerializable(typeof(NodeReport))]
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 public sealed partial class NodeReportJson : JsonSerializerContext;

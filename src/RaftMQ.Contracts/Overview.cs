@@ -178,5 +178,8 @@ public sealed record StateTotals(long Ready, long Unacked, long Delayed, long Bl
 [JsonSerializable(typeof(QueueOverview))]
 [JsonSerializable(typeof(SseEndEvent))]
 [JsonSerializable(typeof(OverviewHistory))]
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true)]
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    RespectNullableAnnotations = true)]
 public sealed partial class OverviewJson : JsonSerializerContext;

@@ -206,5 +206,7 @@ internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempot
 
 [JsonSerializable(typeof(InspectionReport))]
 [JsonSerializable(typeof(ListedReport))]
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 internal sealed partial class InspectionJson : JsonSerializerContext;

@@ -3,7 +3,9 @@ using RaftMQ.Migration.Brokers;
 
 namespace RaftMQ.Cli.Migrate;
 
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSourceGenerationOptions(
+    JsonSerializerDefaults.Web,
+    GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(MigrationReport))]
 internal sealed partial class MigrationJson : JsonSerializerContext;
 

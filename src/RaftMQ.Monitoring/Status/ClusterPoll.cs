@@ -88,6 +88,7 @@ internal sealed record FactsRequest(uint? Of = null);
 [JsonSerializable(typeof(TailPoll))]
 [JsonSerializable(typeof(TailPage))]
 [JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true)]
