@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using Xunit.Sdk;
 using Xunit.v3;
 
@@ -20,12 +19,9 @@ internal enum Tier
     Full,
 }
 
-/// <summary>Chooses cases by the tier. A quick test that uses this class needs <see cref="SampledAttribute"/>.</summary>
+/// <summary>Chooses cases by the tier.</summary>
 internal static class Effort
 {
-    /// <summary>The trait by which <c>scripts/long-tests</c> finds the tests that a quick run leaves out or cuts short.</summary>
-    public static readonly KeyValuePair<string, string>[] Traits = [new("Category", "Long")];
-
     public static Tier Tier { get; } = Environment.GetEnvironmentVariable("TEST_TIER") switch
     {
         null or "" or "quick" => Tier.Quick,
@@ -43,9 +39,6 @@ internal static class Effort
 /// <summary>Skips a test on a system that lacks what the test needs.</summary>
 internal static class Needs
 {
-    /// <summary>Why the long tests are skipped; null on Linux.</summary>
-    public static string? OfLongTests => OperatingSystem.IsLinux() ? null : "needs Linux, for signals, /proc and namespaces";
-
     public static void Linux(string what) => Assert.SkipUnless(OperatingSystem.IsLinux(), $"needs Linux, for {what}");
 
     public static void Unix(string what) => Assert.SkipWhen(OperatingSystem.IsWindows(), $"needs Unix, for {what}");
@@ -55,45 +48,17 @@ internal static class Needs
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class InTurnsAttribute : Attribute;
 
-/// <summary>Marks quick tests that try more cases in a higher tier. So the gate and the full run repeat them.</summary>
-[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
-internal sealed class SampledAttribute : Attribute, ITraitAttribute
-{
-    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;
-}
-
 /// <summary>
-/// Marks ordinary tests that <c>dotnet test</c> leaves out, to keep a newcomer's wait short. Unlike slow tests, they run in the
-/// first stage of the gate, so they may assert wording.
+/// A test that <c>dotnet test</c> leaves out, and a later stage of the gate runs. It runs only on Linux, so it may use signals,
+/// /proc and namespaces.
 /// </summary>
-[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
-internal sealed class ExtendedAttribute : Attribute, ITraitAttribute
+/// <param name="from">The lowest tier that runs the test.</param>
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class SlowAttribute(Tier from = Tier.Gate) : Attribute, ITraitAttribute
 {
-    public static bool Marks(ITestCaseMetadata test) => test.Traits.GetValueOrDefault("Category", []).Contains("Extended");
+    public bool IsInTier => Effort.Tier >= from;
 
-    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new("Category", "Extended")];
-}
-
-/// <summary>A test that <c>dotnet test</c> leaves out, and a later stage of the gate runs.</summary>
-internal sealed class SlowFactAttribute : FactAttribute, ITraitAttribute
-{
-    /// <param name="from">The lowest tier that runs the test.</param>
-    public SlowFactAttribute(
-        Tier from = Tier.Gate, [CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
-        : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (Effort.Tier < from, Needs.OfLongTests);
-
-    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;
-}
-
-/// <inheritdoc cref="SlowFactAttribute"/>
-internal sealed class SlowTheoryAttribute : TheoryAttribute, ITraitAttribute
-{
-    /// <param name="from">The lowest tier that runs the test.</param>
-    public SlowTheoryAttribute(
-        Tier from = Tier.Gate, [CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
-        : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (Effort.Tier < from, Needs.OfLongTests);
-
-    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new("Category", "Slow")];
 }
 
 /// <summary>Like <see cref="InlineDataAttribute"/>, for a case that only the full run tries.</summary>
@@ -123,12 +88,19 @@ internal sealed class SelectedTestsOnly : XunitTestFramework
             ITestFrameworkExecutionOptions executionOptions, CancellationToken cancellationToken)
         {
             ExplicitOption option = executionOptions.ExplicitOptionOrDefault();
-            IXunitTestCase[] selected =
-            [
-                .. testCases.Where(test => option == ExplicitOption.On || test.Explicit == (option == ExplicitOption.Only))
-                    .Where(test => Effort.Tier > Tier.Quick || option != ExplicitOption.Off || !ExtendedAttribute.Marks(test)),
-            ];
+            IXunitTestCase[] selected = [.. testCases.Where(test => IsSelected(test, option))];
             await new Runner().Run(TestAssembly, selected, executionMessageSink, executionOptions, cancellationToken);
+        }
+
+        private static bool IsSelected(IXunitTestCase test, ExplicitOption option)
+        {
+            if (test.TestMethod.Method.GetCustomAttribute<SlowAttribute>() is { } slow)
+            {
+                bool isAsked = option == ExplicitOption.On || (option == ExplicitOption.Off && slow.IsInTier);
+                return isAsked && OperatingSystem.IsLinux();
+            }
+
+            return option == ExplicitOption.On || test.Explicit == (option == ExplicitOption.Only);
         }
     }
 

@@ -73,8 +73,5 @@ jobs:
         with:
           dotnet-version: 11.0.x
       # The step has the shorter limit. A job that reaches its own limit is cancelled, and that would block a release.
-      # With the tier of the gate, the extended tests run, too. Slow tests need Linux, and skip themselves.
       - run: dotnet test --solution .ci/all.slnx
-        env:
-          TEST_TIER: gate
         timeout-minutes: 30

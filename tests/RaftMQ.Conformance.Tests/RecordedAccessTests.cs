@@ -9,7 +9,7 @@ public sealed class RecordedAccessTests
     /// <summary>Missing plugins, an own conf.d, an empty advanced.config, and definitions with and without their key.</summary>
     private static readonly int[] Sample = [5, 34, 44, 58, 80, 99];
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Whoever_RabbitMQ_refuses_is_refused_or_the_node_does_not_start()
     {
         string? whyUnavailable = await Container.WhyUnavailableAsync();

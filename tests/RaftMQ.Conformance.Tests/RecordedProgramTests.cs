@@ -8,7 +8,7 @@ namespace RaftMQ.Conformance.Tests;
 public sealed class RecordedProgramTests
 {
     /// <summary>Three nodes take twice the time, so they run fewer programs. Delays add to the allowed differences.</summary>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("recorded.txt.br", 1, 50)]
     [FullData("recorded.txt.br", 1, 300)]
     [FullData("recorded.txt.br", 3, 150)]

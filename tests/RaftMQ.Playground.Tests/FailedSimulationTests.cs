@@ -28,7 +28,7 @@ public sealed class FailedSimulationTests
         frame.Nodes.ShouldContain(node => node.State == "up");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_run_with_a_wrong_history_shows_its_nodes_and_has_the_trace_hash_of_the_simulator()
     {
         Frame frame = Watch(cluster =>

@@ -106,7 +106,6 @@ public sealed class FreePlayTests
 
     /// <summary>Disks are not wiped: a majority of wiped disks does lose data.</summary>
     [Fact]
-    [Sampled]
     public void Random_actions_break_no_invariant_and_are_replayed_exactly()
     {
         string[] actions =

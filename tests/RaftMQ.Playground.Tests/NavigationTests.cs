@@ -72,7 +72,7 @@ public sealed class NavigationTests
     public void A_wrong_address_is_explained(string address, string message) =>
         Should.Throw<FormatException>(() => new Session(address)).Message.ShouldContain(message);
 
-    [SlowTheory]
+    [Theory, Slow]
     [FullData(3, Profile.Any)]
     [FullData(7, Profile.Any)]
     [InlineData(11, Profile.Disks)]

@@ -60,7 +60,7 @@ public sealed class DueTimeTests
         leader.Replica.Core.Log.Last.Index.ShouldBe(last.Next);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void Messages_that_became_due_while_all_nodes_were_down_are_ready_seconds_after_the_election()
     {
         const int Messages = 20_000;

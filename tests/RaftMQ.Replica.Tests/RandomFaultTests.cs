@@ -7,7 +7,6 @@ namespace RaftMQ.Replica.Tests;
 /// Replicas suffer crashes, partitions, lost messages, stalled disks and torn writes, and clients retry. Afterwards no message is
 /// missing, and replicas with the same applied index have the same state.
 /// </summary>
-[Sampled]
 public sealed class RandomFaultTests
 {
     private const int Ticks = 1_500;

@@ -69,14 +69,6 @@ public sealed partial class SourceRuleTests
     [Fact]
     public void Tests_wait_for_conditions_and_are_never_skipped() => Offenders("tests", FixedWait()).ShouldBeEmpty();
 
-    /// <summary>Otherwise the gate would never run all their cases. The mark is on the class, or on each such test.</summary>
-    [Fact]
-    public void Tests_that_try_only_a_sample_are_marked() => Repository.Sources("tests")
-        .Where(path => path.EndsWith("Tests.cs", StringComparison.Ordinal) && Repository.Read(path) is var text
-            && !text.Contains("\n[Sampled]", StringComparison.Ordinal)
-            && text.AsSpan().Count("quick: ") > text.AsSpan().Count("[Sampled]"))
-        .ShouldBeEmpty();
-
     /// <summary>A test that CI does not run may choose a new seed: it follows <c>[Fact(Explicit = true)]</c>.</summary>
     [Fact]
     public void Tests_of_CI_use_fixed_seeds() => Repository.Sources("tests")

@@ -21,7 +21,7 @@ public sealed class BudgetTests
 
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1)]
     [FullData(3)]
     public async Task An_exhausted_disk_budget_refuses_publishes_until_messages_are_consumed(int nodes)
@@ -82,7 +82,7 @@ public sealed class BudgetTests
         ServeCluster.FolderBytesOf(unbounded.DataOf(1)).ShouldBeLessThanOrEqualTo(DiskBudget);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task An_exhausted_memory_budget_refuses_publishes_but_not_pops()
     {
         const int MemoryBudget = 4 * 1024 * 1024;

@@ -48,7 +48,7 @@ public sealed class CompactionTests
         await cluster.UntilEqualAsync();
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_node_that_lost_its_disk_receives_a_snapshot_and_is_promoted()
     {
         using var cluster = new ServeCluster(3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);

@@ -16,7 +16,7 @@ public sealed class FullDiskTests : IDisposable
 
     private string Filler => Path.Combine(_disk.Path, "filler");
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Publishes_are_refused_with_507_until_there_is_free_space_and_everything_else_continues()
     {
         using var cluster = new ServeCluster(1);
@@ -59,7 +59,7 @@ public sealed class FullDiskTests : IDisposable
         (await (await cluster.LeaderAsync()).PopAsync("orders")).Reason.ShouldBe("empty");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Requests_in_progress_when_the_disk_becomes_full_never_end_the_node()
     {
         const int Publishers = 64;
@@ -103,7 +103,7 @@ public sealed class FullDiskTests : IDisposable
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_file_system_without_free_inodes_counts_as_full()
     {
         _disk.LimitFiles(8);

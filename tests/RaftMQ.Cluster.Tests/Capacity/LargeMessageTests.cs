@@ -13,7 +13,7 @@ public sealed class LargeMessageTests
 
     private static readonly HttpClient Client = new();
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_message_of_16_MiB_survives_a_new_leader_and_a_restart_from_a_snapshot()
     {
         using var cluster = new ServeCluster(3, wal: new { snapshotAfterBytes = 1024 * 1024 });

@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests.Capacity;
 /// <summary>File systems that behave otherwise than ext4.</summary>
 public sealed class OddFileSystemTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_does_not_start_where_locks_fail()
     {
         using ServeCluster cluster = WithLibrary("-DWITHOUT_LOCKS");
@@ -16,7 +16,7 @@ public sealed class OddFileSystemTests
         (await node.ExitAsync()).ShouldBe(ExitCode.DiskFailed.Value, node.Output);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Free_space_does_not_depend_on_the_size_of_transfers()
     {
         using ServeCluster cluster = WithLibrary();
@@ -26,7 +26,7 @@ public sealed class OddFileSystemTests
         (await node.ReportAsync())!.DiskFreeBytes.ShouldBeInRange(1, new DriveInfo(cluster.Folder).TotalSize);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void An_allocated_file_can_be_overwritten_on_a_full_btrfs_disk()
     {
         const int Megabyte = 1024 * 1024;
@@ -47,7 +47,7 @@ public sealed class OddFileSystemTests
         disk.FreeBytes.ShouldBeLessThan(bytes.Length);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_file_on_btrfs_that_an_older_release_has_created_is_recognised()
     {
         using var disk = MountedDisk.InFile(256 * 1024 * 1024, "btrfs");

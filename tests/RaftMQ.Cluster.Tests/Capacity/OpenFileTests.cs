@@ -15,7 +15,7 @@ public sealed class OpenFileTests
 
     private static readonly string Message = new('m', 900_000);
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_with_a_low_file_limit_works_while_idle_clients_use_all_connections()
     {
         using var cluster = new ServeCluster(1, machines: [Machine.OnLoopback(1)[0] with { OpenFiles = LowFileLimit }]);
@@ -37,7 +37,7 @@ public sealed class OpenFileTests
         cluster.Process(1).Output.LinesOf(LogEvent.FewOpenFiles).ShouldHaveSingleItem().ShouldContain($"{LowFileLimit}");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_file_limit_that_is_too_low_prevents_a_start()
     {
         using var cluster = new ServeCluster(1, machines: [Machine.OnLoopback(1)[0] with { OpenFiles = 256 }]);

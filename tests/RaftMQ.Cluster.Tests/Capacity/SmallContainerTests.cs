@@ -23,7 +23,7 @@ public sealed class SmallContainerTests
     };
 
     /// <summary>The native runtime ignores these forms by itself (src/RaftMQ.Cli/README.md#native-program).</summary>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("DOTNET_GCHeapHardLimit", "0x8000000")]
     [InlineData("COMPlus_GCHeapHardLimit", "8000000")]
     public async Task A_node_obeys_each_form_of_the_heap_limit(string name, string value)
@@ -40,7 +40,7 @@ public sealed class SmallContainerTests
         await tool.ConnectAsync(new UnixDomainSocketEndPoint(diagnostics), TestContext.Current.CancellationToken);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_burst_of_large_messages_does_not_end_a_node()
     {
         Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
@@ -61,7 +61,7 @@ public sealed class SmallContainerTests
         await Eventually.TrueAsync(async () => (await leader.PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Clients_that_do_not_read_large_messages_do_not_end_a_node()
     {
         const int Clients = 40;
@@ -92,7 +92,7 @@ public sealed class SmallContainerTests
         await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).IsDone, cluster.Outputs);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Clients_that_pipeline_large_requests_do_not_end_a_node()
     {
         Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
@@ -108,7 +108,7 @@ public sealed class SmallContainerTests
         statuses.ShouldAllBe(status => status == 503, cluster.Outputs());
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_whose_budget_is_far_above_its_heap_sheds_load_and_recovers()
     {
         Dictionary<string, string> wrongBudget = new()
@@ -147,7 +147,7 @@ public sealed class SmallContainerTests
     }
 
     /// <summary>The default number of connections assumes that they are idle. Here all of them fill their buffers.</summary>
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task As_many_busy_TLS_clients_as_the_default_allows_do_not_end_a_node()
     {
         const long HeapBytes = 192 << 20;

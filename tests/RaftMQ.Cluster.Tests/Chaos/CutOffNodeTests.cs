@@ -15,7 +15,7 @@ public sealed class CutOffNodeTests
     private const int CutOffMs = 3_000;
     private const int LostNodeMs = 8_000;
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task No_two_single_active_consumers_overlap_and_a_paused_node_delivers_nothing_old()
     {
         string? whyUnavailable = NetworkNamespace.WhyUnavailable();

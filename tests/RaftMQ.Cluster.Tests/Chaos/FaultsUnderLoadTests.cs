@@ -17,7 +17,7 @@ public sealed class FaultsUnderLoadTests : IDisposable
     private TestBed? _testBed;
     private long _began;
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Every_kind_of_fault_loses_no_message()
     {
         if (ChaosSettings.PlanFile is { } file)

@@ -58,7 +58,7 @@ public sealed class PlanTests
         ]);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(3)]
     [InlineData(5)]
     public void Membership_changes_overlap_only_faults_of_a_single_node(int nodes)
@@ -71,7 +71,7 @@ public sealed class PlanTests
         Plan.Short().Episodes.SelectMany(PartnersOfMembershipChanges).ShouldContain(fault => fault.StopsANode);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(3)]
     [InlineData(5)]
     public void Only_a_minority_loses_its_data_at_the_same_time(int nodes)

@@ -5,7 +5,7 @@ namespace RaftMQ.Cluster.Tests.Clients;
 /// <summary>A command that gets a signal. The transcripts of Integration.Tests have the output of commands.</summary>
 public sealed class QueueCommandTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_receiver_that_is_stopped_loses_no_message()
     {
         using var cluster = new ServeCluster(1);

@@ -26,7 +26,7 @@ public sealed class ClassroomTests : IDisposable
     public Task A_leader_is_elected_in_time_with_any_other_number_of_nodes(int count, bool ownPeerPorts) =>
         A_leader_is_elected_within_two_seconds_after_the_last_node_listens(count, ownPeerPorts);
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(3, false)]
     [FullData(1, true)]
     [FullData(3, true)]
@@ -46,7 +46,7 @@ public sealed class ClassroomTests : IDisposable
         (await AskTheLeaderAsync(leader => leader.CreateAsync("orders"))).Response.Status.ShouldBe(HttpStatusCode.Created);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Followers_refuse_requests_and_name_the_leader()
     {
         await StartAllAsync(3);
@@ -67,7 +67,7 @@ public sealed class ClassroomTests : IDisposable
         }
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task The_state_survives_a_kill_but_not_a_regular_stop()
     {
         await StartAllAsync(3);

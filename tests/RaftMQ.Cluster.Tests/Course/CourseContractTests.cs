@@ -43,7 +43,7 @@ public sealed class CourseContractTests
         await cluster.UntilEqualAsync();
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_retry_with_a_key_returns_the_first_result_after_a_leader_change()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);

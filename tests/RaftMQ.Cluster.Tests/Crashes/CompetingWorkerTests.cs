@@ -16,7 +16,7 @@ public sealed class CompetingWorkerTests
     private const int Jobs = 300;
     private const int Kills = 4;
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_message_whose_consumer_dies_goes_to_another()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
@@ -34,7 +34,7 @@ public sealed class CompetingWorkerTests
         (await SettleAsync(follower, again.Receipt)).ShouldBe(["done"]);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_waiting_receive_outlives_its_leader()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
@@ -54,7 +54,7 @@ public sealed class CompetingWorkerTests
         (await waiting).Single().Body.ShouldBe("late", cluster.Outputs());
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Nothing_is_lost_while_nodes_and_consumers_die()
     {
         using var cluster = new ServeCluster(3);

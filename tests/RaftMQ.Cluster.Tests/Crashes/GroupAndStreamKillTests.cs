@@ -41,7 +41,7 @@ public sealed class GroupAndStreamKillTests : IAsyncDisposable
     private volatile int _maxLag = Groups * Burst;
     private int _requests;
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Failing_workers_accept_all_messages_of_each_group_in_publish_order()
     {
         await _cluster.StartAllAsync();
@@ -78,7 +78,7 @@ public sealed class GroupAndStreamKillTests : IAsyncDisposable
         TestLength.Print($"{_published:N0} messages in {Groups:N0} groups, {failures.Sum():N0} failures");
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_named_reader_misses_nothing_and_all_nodes_have_the_same_message_at_each_offset()
     {
         var bulk = new Bulk(_cluster, keptBytes: 1 << 20);

@@ -19,7 +19,7 @@ public sealed class OperationKillTests
 
     private readonly ConcurrentDictionary<int, bool> _published = [];
 
-    [SlowFact]
+    [Fact, Slow]
     public Task Each_operation_takes_effect_once_although_leaders_are_killed() => RunAsync(kills: Effort.Of(gate: 2, full: 3));
 
     [Fact(Explicit = true)]

@@ -44,7 +44,7 @@ public sealed class ProcessKillTests
         accounting.Acknowledged.ShouldBeGreaterThan(KillCount * 10);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_kill_of_all_nodes_loses_no_message()
     {
         using var cluster = new ServeCluster(3);
@@ -71,7 +71,7 @@ public sealed class ProcessKillTests
         await cluster.UntilEqualAsync();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_resumed_leader_serves_no_stale_topic_list()
     {
         using var cluster = new ServeCluster(3);
@@ -120,7 +120,7 @@ public sealed class ProcessKillTests
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_stopping_leader_transfers_leadership_without_a_failed_request()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);

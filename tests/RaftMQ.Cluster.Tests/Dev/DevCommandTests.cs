@@ -10,7 +10,7 @@ public sealed class DevCommandTests : IDisposable
 {
     private readonly DevProcess _run = new();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_piped_output_is_plain_text_with_nodes_and_example_commands()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -23,7 +23,7 @@ public sealed class DevCommandTests : IDisposable
         await CreateOrdersAsync(node: 2);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_taken_AMQP_port_is_named_and_another_one_is_used()
     {
         int port = FreePorts.TakeInARow(2);
@@ -41,7 +41,7 @@ public sealed class DevCommandTests : IDisposable
         dev.Output.ShouldContain($"amqp://127.0.0.1:{chosen.Groups[1].Value}");
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_killed_node_is_restarted_and_a_suspended_node_is_reported()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -62,7 +62,7 @@ public sealed class DevCommandTests : IDisposable
         Task LogsAsync(LogEvent wanted) => Eventually.TrueAsync(() => dev.Output.Has(wanted), () => dev.Output);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Nodes_are_restarted_and_stopped_when_nobody_reads_the_output()
     {
         using Process dev = RaftMqProcess.StartUnread(
@@ -80,7 +80,7 @@ public sealed class DevCommandTests : IDisposable
         dev.ExitCode.ShouldBe(0);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task All_nodes_end_when_the_supervisor_is_killed()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -93,7 +93,7 @@ public sealed class DevCommandTests : IDisposable
                 "orphans: " + string.Join(", ", nodes.Where(pid => !DevProcess.HasEnded(pid))));
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_signal_to_the_supervisor_stops_all_nodes_and_keeps_their_data()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -114,7 +114,7 @@ public sealed class DevCommandTests : IDisposable
             () => "the topic is missing after the restart");
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_second_interrupt_does_not_wait_for_a_suspended_node()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -146,7 +146,7 @@ public sealed class DevCommandTests : IDisposable
         first.HasExited.ShouldBeTrue();
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_node_that_cannot_recover_alone_is_not_restarted()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -166,7 +166,7 @@ public sealed class DevCommandTests : IDisposable
         await Eventually.TrueAsync(async () => await _run[3].ReportAsync() is { Phase: "member" }, () => again.Output);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_second_supervisor_on_the_same_folder_or_port_is_refused()
     {
         await _run.StartAsync();
@@ -185,7 +185,7 @@ public sealed class DevCommandTests : IDisposable
         await CreateOrdersAsync(node: 1);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Different_options_for_an_existing_folder_are_refused()
     {
         RaftMqProcess dev = await _run.StartAsync();

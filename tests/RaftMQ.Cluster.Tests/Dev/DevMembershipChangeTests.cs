@@ -113,7 +113,7 @@ public sealed class DevMembershipChangeTests : IDisposable
     }
 
     /// <summary>The transcript <c>cluster-errors.txt</c> has the refusals that need no running cluster.</summary>
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_foreign_node_and_a_stopped_cluster_are_reported_in_one_line()
     {
         RaftMqProcess dev = await _run.StartAsync();

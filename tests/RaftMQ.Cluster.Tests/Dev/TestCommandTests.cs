@@ -10,20 +10,23 @@ public sealed class TestCommandTests : IDisposable
     private readonly DirectoryInfo _temporary = Directory.CreateTempSubdirectory("raftmq-test-");
     private readonly HttpClient _http = new() { Timeout = Eventually.Patience };
 
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
     public void Dispose()
     {
         _http.Dispose();
         _temporary.Delete(recursive: true);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_fixture_controls_the_broker_until_it_closes_standard_input()
     {
         using RaftMqProcess broker = Start("test", "--nodes", "3");
         JsonNode addresses = JsonNode.Parse(await UntilAsync(broker, @"\{.*\}"))!;
         (string control, string queue) = ($"{addresses["testUrl"]}", $"{addresses["httpUrl"]}/v1/queues/jobs");
         await SendAsync(HttpMethod.Put, queue);
-        (await _http.PostAsJsonAsync($"{queue}/messages", new { body = "x", delayMs = 600_000 })).EnsureSuccessStatusCode();
+        (await _http.PostAsJsonAsync($"{queue}/messages", new { body = "x", delayMs = 600_000 }, Cancellation))
+            .EnsureSuccessStatusCode();
 
         JsonNode afterKill = await SendAsync(HttpMethod.Post, $"{control}/nodes/leader/kill");
         int killed = (int)afterKill["nodes"]!.AsArray().Single(node => !(bool)node!["running"]!)!["id"]!;
@@ -42,14 +45,14 @@ public sealed class TestCommandTests : IDisposable
         (await broker.ExitAsync()).ShouldBe(0);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_control_routes_wait_for_a_consumer_as_long_as_the_option_says()
     {
         using RaftMqProcess broker = Start("test", "--idle-timeout", "1s");
         JsonNode addresses = JsonNode.Parse(await UntilAsync(broker, @"\{.*\}"))!;
         string queue = $"{addresses["httpUrl"]}/v1/queues/jobs";
         await SendAsync(HttpMethod.Put, queue);
-        (await _http.PostAsJsonAsync($"{queue}/messages", new { body = "x" })).EnsureSuccessStatusCode();
+        (await _http.PostAsJsonAsync($"{queue}/messages", new { body = "x" }, Cancellation)).EnsureSuccessStatusCode();
         await SendAsync(HttpMethod.Post, $"{queue}/receive");
 
         JsonNode refusal = await SendAsync(HttpMethod.Post, $"{addresses["testUrl"]}/idle", HttpStatusCode.Conflict);
@@ -58,7 +61,7 @@ public sealed class TestCommandTests : IDisposable
         $"{refusal["detail"]}".ShouldContain(" 1 s");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Wrong_requests_and_web_pages_change_nothing_and_a_node_has_no_control_routes()
     {
         using RaftMqProcess broker = Start("test");
@@ -88,7 +91,7 @@ public sealed class TestCommandTests : IDisposable
         ((int)(await SendAsync(HttpMethod.Get, control))["leader"]!).ShouldBe(1);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(0)]
     [InlineData(7)]
     public async Task The_exit_code_is_passed_on_and_a_failure_shows_what_was_lost(int code)
@@ -97,19 +100,21 @@ public sealed class TestCommandTests : IDisposable
         using RaftMqProcess broker = Start("test", "--", "sh", "-c", Script, "sh", "");
         string node = (await UntilAsync(broker, "<.*>")).Trim('<', '>');
         await SendAsync(HttpMethod.Put, $"{node}/v1/queues/jobs");
-        await _http.PostAsJsonAsync($"{node}/v1/queues/jobs/messages", new { body = "x", messageId = "order-4711" });
+        await _http.PostAsJsonAsync(
+            $"{node}/v1/queues/jobs/messages", new { body = "x", messageId = "order-4711" }, Cancellation);
         await SendAsync(HttpMethod.Delete, $"{node}/v1/queues/jobs");
         await SendAsync(HttpMethod.Get, $"{node}/v1/queues", HttpStatusCode.Unauthorized, ("Authorization", "Basic YTpi"));
 
         await broker.Process.StandardInput.WriteLineAsync($"{code}");
 
         (await broker.ExitAsync()).ShouldBe(code);
-        string umask = Regex.Match(await File.ReadAllTextAsync("/proc/self/status"), @"Umask:\s*(\d+)").Groups[1].Value;
+        string umask = Regex.Match(await File.ReadAllTextAsync("/proc/self/status", Cancellation), @"Umask:\s*(\d+)")
+            .Groups[1].Value;
         broker.Output.ShouldMatch($@"> amqp://guest:guest@127\.0\.0\.1:\d+ http://127\.0\.0\.1:\d+ \[\] {umask}");
         ((string[])["queue-deleted", "not-authenticated"]).Count(broker.Output.Contains).ShouldBe(code == 0 ? 0 : 2);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_failure_shows_the_last_five_traces_and_can_keep_the_broker_until_a_signal()
     {
         const string Script = """echo "<$RAFTMQ_URL>"; read -r line; exit 7""";
@@ -117,7 +122,8 @@ public sealed class TestCommandTests : IDisposable
         string node = (await UntilAsync(broker, "<.*>")).Trim('<', '>');
         await SendAsync(HttpMethod.Put, $"{node}/v1/queues/jobs");
         var messages = Enumerable.Range(1, 600).Select(number => new { body = "x", messageId = $"order-{number}" });
-        (await _http.PostAsJsonAsync($"{node}/v1/queues/jobs/messages", new { messages })).EnsureSuccessStatusCode();
+        (await _http.PostAsJsonAsync($"{node}/v1/queues/jobs/messages", new { messages }, Cancellation))
+            .EnsureSuccessStatusCode();
 
         await broker.Process.StandardInput.WriteLineAsync();
 
@@ -129,7 +135,7 @@ public sealed class TestCommandTests : IDisposable
         (await broker.ExitAsync()).ShouldBe(7);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_broker_is_not_kept_after_a_signal()
     {
         using RaftMqProcess broker = Start("test", "--keep-on-failure", "--", "sh", "-c", "echo ready; exec sleep 600");
@@ -140,7 +146,7 @@ public sealed class TestCommandTests : IDisposable
         (await broker.ExitAsync()).ShouldBe(143);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_signal_reaches_the_command_while_the_broker_still_runs()
     {
         const string Script = "trap 'echo told; read -r line; exit 9' TERM; echo ready; while sleep 0.1; do :; done";
@@ -154,7 +160,7 @@ public sealed class TestCommandTests : IDisposable
         (await broker.ExitAsync()).ShouldBe(9);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_kill_leaves_neither_a_process_nor_a_file()
     {
         using RaftMqProcess broker = Start("test", "--", "sh", "-c", "trap '' TERM; sleep 600 & echo pids $$ $!; wait");

@@ -11,7 +11,7 @@ public sealed class BackupTests : IDisposable
 
     private string BackupPath => Path.Combine(_folder, "orders.backup");
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_backup_under_load_restores_every_waiting_message()
     {
         using var cluster = new ServeCluster(

@@ -11,7 +11,7 @@ public sealed partial class FailedEntryTests
     /// <summary>A pattern for the operation, its queue and its user.</summary>
     private const string Purge = "purge-queue.*orders.*alice";
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task An_entry_that_ends_the_nodes_is_named_and_the_cluster_continues_without_it()
     {
         using var program = new BuggyProgram();
@@ -57,7 +57,7 @@ public sealed partial class FailedEntryTests
     /// <summary>
     /// A program without the bug writes the log, so that the entries after the failing entry are certain to exist.
     /// </summary>
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_recovery_skips_entries_or_stops_before_one_also_if_they_run_out_of_memory()
     {
         using var program = new BuggyProgram(runsOutOfMemory: true);

@@ -5,7 +5,7 @@ namespace RaftMQ.Cluster.Tests.Disasters;
 /// <summary>Faults that a single node must notice without the help of other nodes.</summary>
 public sealed class LatentFaultTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task An_idle_node_whose_folder_is_deleted_reports_it_and_survives_a_crash()
     {
         using var cluster = new ServeCluster(1);
@@ -26,7 +26,7 @@ public sealed class LatentFaultTests
         (await (await cluster.LeaderAsync()).PopAsync("orders")).Message.ShouldBe("kept");
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_node_that_cannot_write_its_deleted_files_again_still_makes_a_backup()
     {
         using var cluster = new ServeCluster(1);
@@ -49,7 +49,7 @@ public sealed class LatentFaultTests
         (await (await restored.StartAllAsync()).PopAsync("orders")).Message.ShouldBe("kept");
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_single_node_reports_three_crashes_but_no_orderly_restarts()
     {
         using var cluster = new ServeCluster(1);

@@ -5,7 +5,7 @@ namespace RaftMQ.Cluster.Tests.Disasters;
 /// <summary>Two of three folders are lost permanently. <c>raftmq recover</c> creates a new cluster from the third one.</summary>
 public sealed class MajorityLostTests
 {
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_single_remaining_folder_becomes_a_new_cluster_with_all_its_messages()
     {
         using var cluster = new ServeCluster(

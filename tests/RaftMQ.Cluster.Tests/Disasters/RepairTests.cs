@@ -23,7 +23,7 @@ public sealed class RepairTests
     public Task A_follower_with_a_damaged_snapshot_is_restored_by_the_others() =>
         A_follower_with_a_damaged_folder_is_restored_by_the_others("*.snapshot");
 
-    [SlowTheory(Tier.Full)]
+    [Theory, Slow(Tier.Full)]
     [InlineData("*.wal")]
     public async Task A_follower_with_a_damaged_folder_is_restored_by_the_others(string pattern)
     {

@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests.Membership;
 /// <summary>First starts, lost disks, and folders that belong to another node.</summary>
 public sealed class FormationTests
 {
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_new_cluster_waits_for_a_missing_member_and_names_it()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
@@ -23,7 +23,7 @@ public sealed class FormationTests
         (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_missing_member_can_be_removed_from_the_configuration_of_a_new_cluster()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
@@ -42,7 +42,7 @@ public sealed class FormationTests
         (await (await cluster.LeaderAsync()).CreateAsync("orders")).IsDone.ShouldBeTrue();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_majority_with_erased_disks_creates_no_second_cluster()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
@@ -68,7 +68,7 @@ public sealed class FormationTests
         (await cluster[2].ReportAsync())!.Phase.ShouldBe("uninitialised");
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_node_with_an_erased_disk_votes_only_after_its_promotion()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
@@ -98,7 +98,7 @@ public sealed class FormationTests
         popped.Message.ShouldBe("kept", $"{popped}\n{cluster.Outputs()}");
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_folder_of_another_node_is_refused_and_a_folder_in_use_is_waited_for()
     {
         using var cluster = new ServeCluster(3);
@@ -114,7 +114,7 @@ public sealed class FormationTests
         foreign.Output.ShouldContain(Wording.Of("and this is node 2"));
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_node_with_a_folder_of_another_cluster_cannot_join()
     {
         // A node of the cluster writes into the folder of the other one, so it must end before that folder is deleted.
@@ -143,7 +143,7 @@ public sealed class FormationTests
         (await cluster[2].ReportAsync())!.Cluster.ShouldNotBe((await cluster[1].ReportAsync())!.Cluster);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Damage_in_the_middle_of_the_log_prevents_a_start_and_is_located()
     {
         using var cluster = new ServeCluster(1);

@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests.Membership;
 [Collection(QuietMachine.Name)]
 public sealed class MembershipChangeTests
 {
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_cluster_grows_to_five_nodes_and_shrinks_to_one_under_load_without_message_loss()
     {
         using var cluster = new ServeCluster(5, initialMembers: 1, timeouts: ServeCluster.LongTimeouts);
@@ -54,7 +54,7 @@ public sealed class MembershipChangeTests
         await accounting.VerifyAsync();
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_node_is_replaced_and_another_node_moves()
     {
         using var cluster = new ServeCluster(4, initialMembers: 3, timeouts: ServeCluster.LongTimeouts);

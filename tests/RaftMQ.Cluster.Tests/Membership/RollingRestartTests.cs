@@ -14,7 +14,7 @@ public sealed class RollingRestartTests
     private readonly ConcurrentQueue<string> _failures = [];
     private int _done;
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_rolling_restart_fails_no_request()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);

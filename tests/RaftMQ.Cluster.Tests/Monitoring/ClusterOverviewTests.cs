@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests.Monitoring;
 /// <summary><c>raftmq top</c> while the processes of nodes die.</summary>
 public sealed class ClusterOverviewTests
 {
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task One_node_shows_the_whole_cluster_also_when_the_others_die()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);

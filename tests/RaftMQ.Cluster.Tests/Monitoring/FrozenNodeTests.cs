@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests.Monitoring;
 [Collection(QuietMachine.Name)]
 public sealed class FrozenNodeTests
 {
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task The_management_API_of_both_other_nodes_knows_that_a_node_is_frozen()
     {
         using var cluster = new ServeCluster(3);

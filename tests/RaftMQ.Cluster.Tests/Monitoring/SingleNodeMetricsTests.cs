@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests.Monitoring;
 /// <summary>The metrics of single nodes with different settings.</summary>
 public sealed class SingleNodeMetricsTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_without_a_leader_responds_and_has_not_loaded_OpenTelemetry()
     {
         using var cluster = new ServeCluster(3);
@@ -23,7 +23,7 @@ public sealed class SingleNodeMetricsTests
         mapped.ShouldNotContain("OpenTelemetry");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_default_protocol_is_gRPC()
     {
         await using var collector = new OtlpReceiver(isGrpc: true);
@@ -37,7 +37,7 @@ public sealed class SingleNodeMetricsTests
         collector.Metrics[MetricTable.Messages.Name]["service.name"].ShouldBe("raftmq");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_metrics_can_be_turned_off()
     {
         using ServeCluster cluster = OneNode(("RAFTMQ_METRICS_ENABLED", "false"));

@@ -14,7 +14,7 @@ public sealed class TelemetryTests(MonitoredCluster cluster) : IClassFixture<Mon
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_trace_leads_from_an_HTTP_publisher_to_an_AMQP_consumer_on_another_node()
     {
         string trace = new('a', 32);
@@ -44,7 +44,7 @@ public sealed class TelemetryTests(MonitoredCluster cluster) : IClassFixture<Mon
         (await SpanAsync(trace, "deliver to-amqp")).Parent.ShouldBe(Publisher);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_trace_leads_from_an_AMQP_publisher_to_an_HTTP_worker_and_to_basic_get()
     {
         string[] traces = [new('b', 32), new('c', 32)];
@@ -67,7 +67,7 @@ public sealed class TelemetryTests(MonitoredCluster cluster) : IClassFixture<Mon
         (await SpanAsync(traces[1], "deliver from-amqp")).Attributes["network.protocol.name"].ShouldBe("amqp");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_collector_gets_the_metrics()
     {
         await PublishOnLeaderAsync("exported");
@@ -80,7 +80,7 @@ public sealed class TelemetryTests(MonitoredCluster cluster) : IClassFixture<Mon
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Refusals_and_failed_logins_are_counted()
     {
         await cluster.SendAsync(3, HttpMethod.Put, "/v1/queues/small", """{"maxMessages":1}""");
@@ -108,7 +108,7 @@ public sealed class TelemetryTests(MonitoredCluster cluster) : IClassFixture<Mon
         (await cluster.ValueAsync(3, MetricTable.FailedLogins)).ShouldBeInRange(1, logins);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Snapshots_and_changes_of_the_leader_are_counted()
     {
         int leader = await PublishOnLeaderAsync("large", new string('m', 600_000), times: 4);

@@ -14,7 +14,7 @@ public sealed class SecureClientTests
 {
     private const string Password = "correct horse";
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Users_log_in_with_a_password_a_token_or_a_certificate_also_after_all_nodes_were_killed()
     {
         using ServeCluster cluster = await ServeCluster.StartWithTlsAsync();
@@ -83,7 +83,7 @@ public sealed class SecureClientTests
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_device_needs_TLS_and_a_password_or_a_certificate_and_cannot_keep_guessing()
     {
         int port = FreePorts.TakeAddress().Port;

@@ -11,7 +11,7 @@ public sealed class TlsClusterTests
 {
     private static readonly byte[] AmqpHeader = "AMQP\0\0\t\u0001"u8.ToArray();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Clients_connect_with_a_valid_certificate_or_none_and_a_third_node_joins_over_https()
     {
         using ServeCluster cluster = await ServeCluster.StartWithTlsAsync(3, initialMembers: 2);
@@ -40,7 +40,7 @@ public sealed class TlsClusterTests
         cluster.Outputs().ShouldNotContain(cluster.Certificates.AdminPassword);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Certificates_are_renewed_and_the_authority_is_replaced_without_a_failed_request()
     {
         using ServeCluster cluster = await ServeCluster.StartWithTlsAsync();

@@ -34,7 +34,7 @@ public sealed class RunnerTests(RunnerTests.Node node) : IClassFixture<RunnerTes
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_replay_compares_every_step()
     {
         Verdict verdict = await Runner.ReplayAsync(node.Cluster.NextNode(), Recording.Parse(Text), Patience);
@@ -42,7 +42,7 @@ public sealed class RunnerTests(RunnerTests.Node node) : IClassFixture<RunnerTes
         (verdict.ComparedSteps, verdict.Difference?.Describe(withEvents: true)).ShouldBe((7, null));
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("messages=2", "messages=3", 1)]
     [InlineData("m1-1 consumer-tag=c routing-key=q0 headers={h=1}", "m1-1 consumer-tag=c routing-key=q0 headers={h=1:I}", 2)]
     [InlineData("body=m1 consumer-tag=c", "body=m1 consumer-tag=c redelivered", 2)]
@@ -63,7 +63,7 @@ public sealed class RunnerTests(RunnerTests.Node node) : IClassFixture<RunnerTes
         verdict.Difference.ShouldNotBeNull().Missing.ShouldHaveSingleItem().ToString().ShouldContain(changed);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_pipeline_is_observed_at_its_last_step_and_the_jobs_of_workers_are_summed_up()
     {
         var recording = Recording.Parse("""

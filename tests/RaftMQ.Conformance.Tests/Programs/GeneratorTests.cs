@@ -49,7 +49,7 @@ public sealed class GeneratorTests
         With(step => step.IsOfCelery).ShouldBeGreaterThan(5);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void Programs_use_every_setting_in_every_place_where_it_is_valid()
     {
         HashSet<string> used =

@@ -9,7 +9,7 @@ namespace RaftMQ.Consensus.Tests.Paper;
 /// </summary>
 public sealed class Thesis4_MembershipChangesTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public void Majorities_before_and_after_every_allowed_step_overlap()
     {
         // All configurations of three nodes. Each node is missing or has any suffrage, with one of two incarnations or with both.

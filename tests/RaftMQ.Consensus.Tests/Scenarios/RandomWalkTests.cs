@@ -14,7 +14,6 @@ public sealed class RandomWalkTests
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Effort.Of(quick: 12, gate: 30, full: 120))];
 
     [Theory]
-    [Sampled]
     [MemberData(nameof(Seeds))]
     public void Servers_agree_on_committed_entries_and_recover_from_faults(int seed)
     {

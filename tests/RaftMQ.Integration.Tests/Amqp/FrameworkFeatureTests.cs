@@ -216,7 +216,7 @@ public sealed class FrameworkFeatureTests
         (await other.BasicGetAsync("jobs", autoAck: true)).ShouldBeNull();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_message_may_have_16_MiB_and_not_a_byte_more()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(configure: options => options with

@@ -48,7 +48,7 @@ public sealed class FullDiskTests
         await channel.BasicPublishAsync("", "orders", new byte[50_000]);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_consumer_can_declare_bind_and_consume_while_the_disk_is_full()
     {
         await using TestCluster cluster = await StartAsync();
@@ -93,7 +93,7 @@ public sealed class FullDiskTests
         (await PublishAsync(1, new PublishFence(0))).ShouldNotBe(RequestOutcome.Overloaded);
     }
 
-    [SlowTheory(Tier.Gate)]
+    [Theory, Slow]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_worker_with_smaller_results_empties_a_full_disk(bool awaitsConfirms)
@@ -109,7 +109,7 @@ public sealed class FullDiskTests
         finished().ShouldBeInRange(jobs, jobs + 1, "the paused order may have followed");
     }
 
-    [SlowFact(Tier.Gate)]
+    [Fact, Slow]
     public async Task A_worker_with_larger_results_waits_with_its_input_until_a_consumer_frees_the_disk()
     {
         await using TestCluster cluster = await StartAsync();

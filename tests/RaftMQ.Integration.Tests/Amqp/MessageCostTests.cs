@@ -17,7 +17,6 @@ namespace RaftMQ.Integration.Tests.Amqp;
 /// </summary>
 [Collection(nameof(MessageCostTests))]
 [CollectionDefinition(nameof(MessageCostTests), DisableParallelization = true)]
-[Extended]
 public sealed class MessageCostTests : IDisposable
 {
     /// <summary>Each entry names its client: a marker, two lengths, and the address 127.0.0.1.</summary>

@@ -117,7 +117,7 @@ public sealed class MessageRulesTests : ChannelTest
         (await Channel.MessageCountAsync("wrong")).ShouldBe(0U);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("delete")]
     [InlineData("close")]
     public async Task A_rejected_message_is_routed_by_its_headers_although_its_queue_goes_at_once(string end)

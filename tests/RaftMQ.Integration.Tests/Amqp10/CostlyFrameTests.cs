@@ -5,7 +5,7 @@ namespace RaftMQ.Integration.Tests.Amqp10;
 /// <summary>The work for one link does not grow with what the other links hold.</summary>
 public sealed class CostlyFrameTests : Amqp10Test
 {
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_link_lowers_its_credit_quickly_while_the_window_holds_back_many_deliveries()
     {
         const int Messages = 1_000, Readers = 100;

@@ -93,7 +93,6 @@ public sealed class MalformedFrameTests : Amqp10Test
     }
 
     [Fact]
-    [Sampled]
     public async Task A_conversation_with_random_faults_ends_without_an_internal_error_and_frees_its_memory()
     {
         await DeclareAsync("target");

@@ -10,11 +10,10 @@ public sealed class RandomConsumerTests() : Amqp10Test(nodes: 3)
     private const int Messages = 60;
 
     [Fact]
-    [Sampled]
     public Task No_message_is_lost_repeated_or_reordered_and_none_exceeds_the_credit_or_the_window() =>
         RunAsync(seeds: Effort.Of(quick: 3, gate: 12, full: 1_000));
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_same_holds_while_the_leader_changes()
     {
         Task run = RunAsync(seeds: Effort.Of(gate: 6, full: 300));

@@ -151,7 +151,7 @@ public sealed class CommandLineTests
         error.TrimEnd('\n').ShouldNotContain("\n");
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("-1")]
     [InlineData("2")]
     public async Task An_index_outside_the_list_is_refused(string index)
@@ -164,7 +164,7 @@ public sealed class CommandLineTests
         error.ShouldContain($"INDEX {index}");
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("0.0.0.0:8080", "127.0.0.1:7001", "0.0.0.0:8080")]
     [InlineData("127.0.0.1:8080", "[::]:7001", "[::]:7001")]
     public async Task A_public_address_is_used_only_on_request(string client, string peer, string refused)
@@ -184,7 +184,7 @@ public sealed class CommandLineTests
         Directory.Exists(Path.Combine(file.Folder, "data")).ShouldBeFalse();
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_supervised_node_ends_at_a_port_in_use_before_it_opens_its_folder(bool client)
@@ -205,7 +205,7 @@ public sealed class CommandLineTests
         Directory.Exists(Path.Combine(file.Folder, "data")).ShouldBeFalse();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_development_cluster_creates_no_folder_when_its_port_is_in_use()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);

@@ -15,7 +15,7 @@ public sealed class TlsLoginTests : NodeProcessTestBase
 
     private string NodeCertificate => $"RAFTMQ_CERTIFICATE={_secrets}/localhost";
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Commands_work_with_a_password_a_token_and_a_certificate()
     {
         string first = await StartClusterAsync();

@@ -12,7 +12,7 @@ public sealed class ApiClientTests
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan BetweenPieces = TimeSpan.FromMilliseconds(100);
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_transfer_may_take_longer_than_the_timeout_while_bytes_move(bool isUpload)

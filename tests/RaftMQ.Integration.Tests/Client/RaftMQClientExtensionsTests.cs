@@ -4,7 +4,6 @@ using RaftMQ.Client;
 
 namespace RaftMQ.Integration.Tests.Client;
 
-[Extended]
 public sealed class RaftMQClientExtensionsTests : ClientTest
 {
     [Fact]

@@ -5,7 +5,7 @@ public sealed class CommitContractTests
 {
     public static TheoryData<string> Bursts => [.. Driver.Names(driver => driver.Bursts)];
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Bursts))]
     public async Task A_thousand_things_at_once_need_few_syncs_of_a_slow_disk(string name)
     {

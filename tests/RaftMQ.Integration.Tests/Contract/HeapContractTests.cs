@@ -21,7 +21,7 @@ public sealed class HeapContractTests(ITestOutputHelper output)
 
     public static TheoryData<string> Piles => [.. Driver.Names(driver => driver.Piles)];
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Piles))]
     public async Task The_heap_grows_by_at_most_twice_the_counted_bytes(string name)
     {
@@ -38,7 +38,7 @@ public sealed class HeapContractTests(ITestOutputHelper output)
         live.ShouldBeInRange(LeastBytes, (2 * counted) + ToleratedBytes);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("/v1/queues/sink/messages/same")]
     [InlineData("/v1/queues/sink/messages?search=nothing")]
     [InlineData("/v1/search?text=nothing")]
@@ -69,7 +69,7 @@ public sealed class HeapContractTests(ITestOutputHelper output)
         atLoads.Select((bytes, load) => bytes - atLoads.Take(load + 1).Min()).Max().ShouldBeLessThan(3 * MessageBytes);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("POST /v1/queues/sink/receive", "")]
     [InlineData("GET /v1/migration/sink/export?state=ready", "")]
     [InlineData("POST /v1/migration/sink/lease", """{"leaseMs":60000,"maxMessages":1,"maxBodyBytes":16000000}""")]
@@ -93,7 +93,7 @@ public sealed class HeapContractTests(ITestOutputHelper output)
         (after.Live - before.Live).ShouldBeLessThan(MessageBytes + (2 * Megabyte));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Lookups_wait_for_the_memory_of_their_payloads_and_all_succeed()
     {
         await using Scene scene = await Scene.StartAsync();

@@ -19,7 +19,7 @@ public sealed class MemoryContractTests
 
     public static TheoryData<string> Drivers => [.. Driver.All.Select(driver => driver.Name)];
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Handshakes))]
     public async Task The_bytes_before_a_login_are_bounded_and_honest_clients_of_all_protocols_still_log_in(string name)
     {
@@ -37,7 +37,7 @@ public sealed class MemoryContractTests
         (await scene.Admin.Get("/healthz/ready")).Status.ShouldBe(200);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_bytes_of_unfinished_TLS_handshakes_are_bounded_at_each_port()
     {
         var authority = new TestAuthority();
@@ -69,7 +69,7 @@ public sealed class MemoryContractTests
         }
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Holds))]
     public async Task What_a_client_makes_the_node_hold_is_counted_and_bounded(string name)
     {

@@ -50,7 +50,7 @@ public sealed class PodContractTests(ITestOutputHelper output)
         all.Except(Repeats.All.SelectMany(way => way.Covers)).Except(ofHandshake).Except(ofServer).ShouldBeEmpty();
     }
 
-    [SlowTheory(Tier.Full)]
+    [Theory, Slow(Tier.Full)]
     [MemberData(nameof(Drivers))]
     public async Task The_neighbour_goes_on_while_clients_make_the_node_hold_all_they_can(string name)
     {
@@ -70,14 +70,14 @@ public sealed class PodContractTests(ITestOutputHelper output)
         }
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public Task The_neighbour_goes_on_while_clients_repeat_each_route() => RepeatAsync(Repeats.Http);
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public Task The_neighbour_goes_on_while_clients_repeat_each_frame_and_packet() =>
         RepeatAsync([.. Repeats.Amqp, .. Repeats.Amqp10, .. Repeats.Mqtt]);
 
-    [SlowFact]
+    [Fact, Slow]
     public Task The_neighbour_goes_on_while_clients_look_at_large_messages() => RepeatAsync(Repeats.All.Where(way =>
         way.Name is "HTTP: GET /v1/queues/jobs/messages/a" or "AMQP 1.0: read a stream and detach" or "MQTT: Subscribe, PubAck"));
 

@@ -21,7 +21,7 @@ public sealed class ReadContractTests
 
     public static TheoryData<string> Drivers => [.. Driver.All.Select(driver => driver.Name)];
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Ways))]
     public async Task The_client_gets_the_message_and_the_counters_and_the_trace_agree(string name)
     {
@@ -46,7 +46,7 @@ public sealed class ReadContractTests
             () => trace);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Ways))]
     public async Task A_client_without_the_permission_gets_nothing(string name)
     {
@@ -56,7 +56,7 @@ public sealed class ReadContractTests
         (await Driver.Find(name, driver => driver.Reads).TryAsync(scene, () => PublishAsync(scene))).ShouldBeNull();
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(ConsumingWays))]
     public async Task A_consumer_that_loses_its_permission_gets_nothing_more(string name)
     {
@@ -91,7 +91,7 @@ public sealed class ReadContractTests
         scene.QueuesOfErrors.ShouldContain(way.Consumes);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(WaysByTopic))]
     public async Task A_client_gets_no_topic_that_its_permission_forbids(string name)
     {

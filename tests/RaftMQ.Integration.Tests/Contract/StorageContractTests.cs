@@ -66,7 +66,7 @@ public sealed class StorageContractTests
         scene.QueuesOfErrors.ShouldHaveSingleItem().ShouldBeNull();
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(WaysAndLimits))]
     public async Task A_way_to_store_meets_a_limit_and_an_administrator_can_still_clean_up(string name, Limit limit)
     {
@@ -104,7 +104,7 @@ public sealed class StorageContractTests
         async Task RequireAsync(Task<long> used, long most) => (await used).ShouldBeLessThanOrEqualTo(most, $"after {stored}");
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Drivers))]
     public async Task A_consumer_that_is_no_administrator_can_connect_and_consume_while_the_disk_is_full(string name)
     {
@@ -124,7 +124,7 @@ public sealed class StorageContractTests
     }
 
     /// <summary>Devices often log in as the guest, who is an administrator.</summary>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("MQTT 3.1.1: session")]
     [InlineData("AMQP: queue")]
     public async Task Connected_administrators_use_up_only_the_space_for_new_consumers_and_the_old_ones_return(string name)
@@ -192,7 +192,7 @@ public sealed class StorageContractTests
         (await scene.UsedAsync(Resource.Messages)).ShouldBe(0);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Ways))]
     public async Task What_a_way_has_stored_moves_to_another_cluster_without_a_change(string name)
     {

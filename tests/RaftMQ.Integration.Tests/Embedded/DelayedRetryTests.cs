@@ -7,13 +7,12 @@ using RaftMQ.Embedded;
 namespace RaftMQ.Integration.Tests.Embedded;
 
 /// <summary>The delayed retry of RabbitMQ 4.3, with the stock client.</summary>
-[Extended]
 public sealed class DelayedRetryTests
 {
     private const int Messages = 30;
 
     /// <summary>Of three messages in a row, one is rejected, one is nacked, and one is unacked when the leader dies.</summary>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("disabled", "")]
     [InlineData("all", "reject nack unacked")]
     [InlineData("failed", "reject unacked")]

@@ -5,7 +5,6 @@ using RaftMQ.Embedded;
 
 namespace RaftMQ.Integration.Tests.Embedded;
 
-[Extended]
 public sealed class FaultTests
 {
     [Theory]

@@ -5,12 +5,11 @@ using RaftMQ.Embedded;
 
 namespace RaftMQ.Integration.Tests.Embedded;
 
-[Extended]
 public sealed class HashExchangeTests
 {
     private static readonly string[] Queues = ["c", "a", "b"];
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("x-consistent-hash", false)]
     [InlineData("x-consistent-hash", true)]
     [InlineData("x-modulus-hash", false)]

@@ -13,7 +13,6 @@ using RaftMQ.Queues;
 namespace RaftMQ.Integration.Tests.Embedded;
 
 /// <summary>An advance of time never overtakes work in progress, and never gives up silently.</summary>
-[Extended]
 public sealed class IdleTests
 {
     private static readonly TimeSpan TenMinutes = TimeSpan.FromMinutes(10);
@@ -249,7 +248,7 @@ public sealed class IdleTests
         (await broker.Client.GetQueueAsync("later")).Delayed.ShouldBe(1);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task The_wait_outlasts_the_unacked_messages_of_a_node_that_is_cut_off()
     {
         await using EmbeddedBroker broker =
@@ -267,7 +266,7 @@ public sealed class IdleTests
         (await broker.ReadAsync(state => state.Totals(), default)).Ready.ShouldBe(1);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task An_advance_that_waits_for_no_consumers_still_outlasts_those_of_a_lost_node()
     {
         await using EmbeddedBroker broker = await StartAsync(3);
@@ -283,7 +282,7 @@ public sealed class IdleTests
         (await broker.ReadAsync(state => state.Totals(), default)).Consumers.ShouldBe(0);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task An_advance_waits_longer_for_a_long_poll_while_a_node_is_cut_off()
     {
         await using EmbeddedBroker broker = await StartAsync(3);
@@ -298,7 +297,7 @@ public sealed class IdleTests
         TimeProvider.System.GetElapsedTime(began).TotalSeconds.ShouldBeGreaterThanOrEqualTo(8, "the consumer may come back");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task An_advance_waits_for_a_consumer_that_has_lost_its_node()
     {
         await using EmbeddedBroker broker =

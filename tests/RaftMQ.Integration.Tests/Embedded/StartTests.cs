@@ -7,7 +7,6 @@ using RaftMQ.Embedded;
 
 namespace RaftMQ.Integration.Tests.Embedded;
 
-[Extended]
 public sealed class StartTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftmq-embedded-");

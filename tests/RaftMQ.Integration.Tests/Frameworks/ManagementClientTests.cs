@@ -59,7 +59,7 @@ public sealed class ManagementClientTests
     }
 
     /// <summary>The test finds the calls by reflection, so that it also covers the calls of a newer client.</summary>
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Every_reading_call_of_the_client_works()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();

@@ -9,7 +9,6 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Integration.Tests.Frameworks;
 
 /// <summary>MassTransit, with what its users usually configure.</summary>
-[Extended]
 public sealed class MassTransitTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

@@ -10,7 +10,6 @@ using RaftMQ.Server;
 namespace RaftMQ.Integration.Tests.Migration;
 
 /// <summary>The source poses as RabbitMQ, so its ready messages move over AMQP.</summary>
-[Extended]
 public sealed class AmqpMigrationTests : MigrationTests
 {
     private protected override bool IsSourceRabbitMq => true;

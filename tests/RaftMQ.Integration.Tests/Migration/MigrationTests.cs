@@ -12,7 +12,6 @@ namespace RaftMQ.Integration.Tests.Migration;
 /// <c>raftmq migrate</c> from one cluster in this process to another. These promises hold for both ways to move
 /// ready messages; <see cref="AmqpMigrationTests"/> repeats them.
 /// </summary>
-[Extended]
 public class MigrationTests : IAsyncLifetime
 {
     private protected TestBroker Source { get; private set; } = null!;
@@ -327,7 +326,7 @@ public class MigrationTests : IAsyncLifetime
         (await Source.CountAsync("jobs", "ready"), await Target.CountAsync("jobs", "ready")).ShouldBe((1, null));
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("""{"maxPerGroup":1}""")]
     [InlineData("""{"maxPerGroup":1,"maxMessages":1000}""")]
     [InlineData("""{"maxPerGroup":1,"singleActiveConsumer":true}""")]
@@ -378,7 +377,7 @@ public class MigrationTests : IAsyncLifetime
         (await Source.CountAsync("jobs", "ready"), await Target.CountAsync("jobs", "ready")).ShouldBe((3, null));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Following_moves_a_new_queue_and_stops_without_duplicates()
     {
         await Source.FillAsync("first", ["a"]);

@@ -14,7 +14,7 @@ public sealed class RandomMigrationTests
     /// </summary>
     public static TheoryData<int> Seeds => [.. Effort.Of<int[]>(gate: [1, 2, 7, 8], full: [.. Enumerable.Range(1, 12)])];
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Seeds))]
     public async Task Each_message_arrives_in_order_and_each_duplicate_is_reported(int seed)
     {

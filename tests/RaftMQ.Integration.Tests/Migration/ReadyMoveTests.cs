@@ -5,7 +5,6 @@ using RaftMQ.Migration;
 namespace RaftMQ.Integration.Tests.Migration;
 
 /// <summary>Between two clusters, <c>raftmq migrate</c> moves ready messages by export and import.</summary>
-[Extended]
 public sealed class ReadyMoveTests : IAsyncLifetime
 {
     private TestBroker _source = null!;

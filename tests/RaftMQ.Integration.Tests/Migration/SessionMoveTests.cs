@@ -7,7 +7,6 @@ using RaftMQ.Queues.Limits;
 namespace RaftMQ.Integration.Tests.Migration;
 
 /// <summary><c>raftmq migrate</c> moves persistent MQTT sessions.</summary>
-[Extended]
 public sealed class SessionMoveTests : IAsyncLifetime
 {
     private const string Lamp = "mqtt-subscription-lampqos1";
@@ -347,7 +346,7 @@ public sealed class SessionMoveTests : IAsyncLifetime
         await ExpectAsync(_source, "lamp", "a", "01", "02");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task After_a_kill_at_any_step_the_next_command_moves_each_message_once()
     {
         int requests = 0;

@@ -103,7 +103,7 @@ public sealed class DeliveriesTests : MqttTest
         await again.ExpectAsync("32 [ 't' 0002 00 02 ]");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Repeated_PUBRELs_keep_their_order_when_the_packet_ids_wrap_around()
     {
         // Messages with QoS 0 use up all packet ids but the last.

@@ -62,7 +62,7 @@ public sealed class FailoverTests : MqttTest
         await device.ExpectAsync("31 [ 't' 00 01 ]");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_that_is_cut_off_closes_its_connections()
     {
         uint node = Cluster.Nodes.Last(each => each != Cluster.Leader);

@@ -11,7 +11,6 @@ namespace RaftMQ.Integration.Tests.Rules;
 /// One channel receives from a classic and a quorum queue, and settles in random ways, with or without transactions. After each
 /// step, it has got exactly the deliveries that a model predicts. At the end, all APIs show the counts of the model.
 /// </summary>
-[Sampled]
 public sealed class AmqpSettlementTests
 {
     private static readonly string[] QueueTypes = ["classic", "quorum"];

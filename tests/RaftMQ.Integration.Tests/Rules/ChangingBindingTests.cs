@@ -12,7 +12,6 @@ namespace RaftMQ.Integration.Tests.Rules;
 /// Another connection binds and unbinds the target during a batch. No model can predict which messages are routed then, but the
 /// result of each message must still be true.
 /// </summary>
-[Sampled]
 public sealed class ChangingBindingTests
 {
     private enum Api

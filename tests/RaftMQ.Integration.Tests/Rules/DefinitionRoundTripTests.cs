@@ -6,7 +6,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Rules;
 
 /// <summary>A definitions file has everything that was declared, through whichever API, and nothing else.</summary>
-[Sampled]
 public sealed class DefinitionRoundTripTests
 {
     private const string WholeCluster = "/api/definitions";

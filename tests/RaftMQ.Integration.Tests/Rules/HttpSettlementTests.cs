@@ -9,7 +9,6 @@ namespace RaftMQ.Integration.Tests.Rules;
 /// A client of <c>/v1</c> publishes, receives and settles in random ways while time passes, also with old receipts. It sends
 /// some requests twice with one idempotency key. Each response is that of a model. At the end, all APIs show its counts.
 /// </summary>
-[Sampled]
 public sealed class HttpSettlementTests
 {
     private const string Queue = "/v1/queues/jobs";

@@ -9,7 +9,6 @@ namespace RaftMQ.Integration.Tests.Rules;
 /// For every limit, search and order, the joined pages of a list equal the whole list. Each name of an input is the name of a
 /// queue, an exchange and a reader of a stream, and the key of a binding. Another virtual host has items that no list may show.
 /// </summary>
-[Sampled]
 public sealed class ListPageTests
 {
     /// <summary>Some letters need escaping in a URL. The last two letters have another order in UTF-16 than in UTF-8.</summary>

@@ -12,7 +12,6 @@ namespace RaftMQ.Integration.Tests.Rules;
 /// For every limit and message size, the joined pages of messages equal the whole list. A page ends at its limit, or at 1 MiB.
 /// Each body begins with the number of its message.
 /// </summary>
-[Sampled]
 public sealed class MessagePageTests
 {
     private const string Needle = "n&dle";

@@ -89,7 +89,6 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
     }
 
     [Fact]
-    [Sampled]
     public Task A_reader_of_each_API_sees_what_was_published() =>
         Gen.Select(Publishes, Gen.Enum<Detour>()).CheckAsync(Cases, async input =>
         {
@@ -113,7 +112,6 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
         });
 
     [Fact]
-    [Sampled]
     public Task Each_property_has_the_same_effect_through_each_API() => Publishes.CheckAsync(Cases, async input =>
     {
         (PublishingApi publisher, JsonObject message) = input;
@@ -144,7 +142,6 @@ public sealed class MessagePropertyRuleTests : IAsyncLifetime
     });
 
     [Fact]
-    [Sampled]
     public Task A_subscriber_of_MQTT_sees_the_part_of_a_message_that_MQTT_can_carry() =>
         Gen.Select(Publishes, Gen.Bool).CheckAsync(Cases, async input =>
         {

@@ -10,7 +10,6 @@ namespace RaftMQ.Integration.Tests.Rules;
 /// A publisher and a subscriber with lasting sessions lose their connections at any step of QoS 1 and 2. The subscriber gets all
 /// messages in order, those with QoS 2 exactly once, and the counters agree with what it has seen.
 /// </summary>
-[Sampled]
 public sealed class MqttSettlementTests
 {
     private static readonly Gen<Input> Inputs = Gen.Select(

@@ -12,7 +12,6 @@ namespace RaftMQ.Integration.Tests.Rules;
 /// AMQP, <c>/v1</c> and the management API allow an action exactly if the table in <c>docs/operations/users.md</c> allows it.
 /// The permissions change while the AMQP connection stays open. The user may do everything in another virtual host.
 /// </summary>
-[Sampled]
 public sealed class PermissionRuleTests
 {
     private const string Password = "correct horse";

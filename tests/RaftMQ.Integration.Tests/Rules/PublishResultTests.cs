@@ -12,7 +12,6 @@ namespace RaftMQ.Integration.Tests.Rules;
 /// Each publish of a batch or a transaction gets the result that <see cref="PublishModel"/> predicts, in each API. Afterwards
 /// the queues have exactly the messages that the results promise. Another connection changes the topology meanwhile.
 /// </summary>
-[Sampled]
 public sealed class PublishResultTests
 {
     /// <summary>The larger bodies fill a list of the node, are sent alone, and need two AMQP frames.</summary>

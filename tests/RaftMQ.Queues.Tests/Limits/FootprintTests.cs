@@ -27,7 +27,7 @@ public sealed class FootprintTests
 
     public FootprintTests() => _engine.Apply(new CommittedEntry(1, 1_000_000, BatchWriter.Alone(new OpenRun(1, 0, 1))), _results);
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1, 200_000, 0, 0, 0)]
     [FullData(1, 100_000, 100_000, 0, 0)]
     [InlineData(9_000, 9_000, 0, 0, 0)]
@@ -47,7 +47,7 @@ public sealed class FootprintTests
         _engine.MemoryBytes.ShouldBeInRange(taken, 7 * taken / 2);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1, 1_000_000, false)]
     [InlineData(5_000, 5_000, false)]
     [InlineData(5_000, 5_000, true)]
@@ -69,7 +69,7 @@ public sealed class FootprintTests
     }
 
     /// <summary>Each message is alone in its entry. The pod's 302 MB then hold ten million messages of the usual kinds.</summary>
-    [SlowTheory]
+    [Theory, Slow]
     [FullData(8, 1, 30)]
     [FullData(100_000, 1, 40)]
     [InlineData(8, 10, 50)]
@@ -105,7 +105,7 @@ public sealed class FootprintTests
         }
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1)]
     [InlineData(100)]
     [FullData(20_000)]
@@ -125,7 +125,7 @@ public sealed class FootprintTests
     }
 
     /// <summary>Each step fills other paged collections, with keys in the order that the client chooses.</summary>
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(SortedPagesTests.Orders), MemberType = typeof(SortedPagesTests))]
     public void The_estimate_holds_for_keys_in_any_order_and_after_sparse_removals(KeyOrder order)
     {
@@ -176,7 +176,7 @@ public sealed class FootprintTests
             PagesInspection.CollectionsIn(_engine).ShouldAllBe(pages => pages.Leaves <= 2 + (pages.Items / 51), what);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("amq.topic", 2, 0)]
     [InlineData("amq.topic", 250, 0)]
     [InlineData("amq.headers", 0, 300)]
@@ -230,7 +230,7 @@ public sealed class FootprintTests
         GC.GetTotalMemory(forceFullCollection: true).ShouldBeLessThan(before + _engine.MemoryBytes);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1)]
     [InlineData(200)]
     public void The_engine_estimates_the_memory_and_the_snapshot_of_MQTT_and_of_message_keys(int nameBytes)

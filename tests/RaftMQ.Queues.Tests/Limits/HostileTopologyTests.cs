@@ -31,7 +31,7 @@ public sealed class HostileTopologyTests
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 2 * Enum.GetValues<HostileShape>().Length)];
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Seeds))]
     public void Work_and_memory_stay_bounded(int seed) => Attack(seed);
 

@@ -42,7 +42,7 @@ public sealed class WorkTests
         }
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("queue")]
     [InlineData("exchange")]
     [InlineData("last queue of an auto-delete exchange")]

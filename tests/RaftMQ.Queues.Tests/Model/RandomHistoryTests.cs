@@ -8,7 +8,6 @@ public sealed class RandomHistoryTests
     private const int MaxFailures = 20;
 
     [Fact]
-    [Sampled]
     public void The_engine_does_what_the_model_does() => Compare(Effort.Of(quick: 20, gate: 60, full: 1_000));
 
     [Fact(Explicit = true)]

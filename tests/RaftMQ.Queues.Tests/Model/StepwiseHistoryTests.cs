@@ -32,7 +32,6 @@ public sealed class StepwiseHistoryTests
     }
 
     [Fact]
-    [Sampled]
     public void A_snapshot_can_be_restored_in_the_middle_of_every_job() => Run(Effort.Of(quick: 8, gate: 40, full: 400));
 
     [Fact(Explicit = true)]

@@ -13,7 +13,6 @@ public sealed class UndoTests
     private const int MaxRequests = 1_000;
 
     [Fact]
-    [Sampled]
     public void A_purge_and_its_restore_change_nothing_unless_an_eviction_or_a_refusal_is_reported()
     {
         List<string> outcomes = [];

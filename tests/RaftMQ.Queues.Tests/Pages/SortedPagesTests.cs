@@ -15,7 +15,6 @@ public sealed class SortedPagesTests
     public static TheoryData<KeyOrder> Orders => [.. Enum.GetValues<KeyOrder>()];
 
     [Theory]
-    [Sampled]
     [MemberData(nameof(Seeds))]
     public void It_holds_what_a_sorted_dictionary_holds(int seed)
     {
@@ -98,7 +97,7 @@ public sealed class SortedPagesTests
         pages.LeafSizes().Average().ShouldBeGreaterThan(24);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Orders))]
     public void Pages_stay_four_fifths_full_in_any_order_of_inserts_and_removals(KeyOrder order)
     {

@@ -84,7 +84,7 @@ public sealed class PolicyTests
     public void A_pattern_for_one_name_is_found_by_that_name(string pattern, string? name) =>
         (Written.Policy("max-length=3", pattern).ExactName?.ToString()).ShouldBe(name);
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public void A_policy_for_each_queue_costs_the_same_work_with_few_and_with_many()
     {
         _engine.Do(new SetPolicy(Written.Policy("max-length=9999", "^q", priority: -1)));
@@ -153,7 +153,7 @@ public sealed class PolicyTests
                 .Published.QueueCount;
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_costly_pattern_for_many_queues_is_refused_and_changes_nothing()
     {
         for (int i = 0; i < 200; i++)
@@ -168,7 +168,7 @@ public sealed class PolicyTests
         _engine.Do(new SetPolicy(Written.Policy("max-length=3", "^a+"))).Refusal.ShouldBe(Refusal.None);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public void Ordinary_policies_can_be_set_and_deleted_with_the_most_queues()
     {
         (var engine, var results, ulong index) = (new QueueEngine(), new EngineResults(), 1);
@@ -224,7 +224,7 @@ public sealed class PolicyTests
         loaded.Topology.Exchanges.ShouldAllBe(exchange => exchange.Policy != null);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void The_patterns_of_a_virtual_host_stay_cheap_enough_for_any_new_name()
     {
         Refusal[] refusals = [.. Enumerable.Range(0, 40)

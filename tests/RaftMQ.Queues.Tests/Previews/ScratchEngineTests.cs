@@ -17,7 +17,6 @@ public sealed class ScratchEngineTests
     private static readonly QueueSettings Evicting = QueueSettings.Default with { Overflow = QueueOverflow.DropOldest };
 
     [Fact]
-    [Sampled]
     public void In_random_states_the_preview_equals_the_effect_and_leaves_the_engine_alone()
     {
         (long dropped, long deadLettered, long permanent, long erased) = (0, 0, 0, 0);

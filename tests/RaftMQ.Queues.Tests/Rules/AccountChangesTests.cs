@@ -130,7 +130,7 @@ public sealed class AccountChangesTests
         Accounts.Tokens.Select(token => token.User).ShouldBe(["bob"]);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void Expired_tokens_are_removed_only_when_their_space_is_needed()
     {
         var engine = new LargeEngine();
@@ -168,7 +168,7 @@ public sealed class AccountChangesTests
         Accounts.ShouldBeSameAs(before);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void There_is_a_limit_and_existing_users_can_still_change()
     {
         var engine = new LargeEngine();

@@ -121,7 +121,6 @@ public sealed class DelayedExchangeTests
     /// the limit of the tenant is halved.
     /// </summary>
     [Theory]
-    [Sampled]
     [InlineData(2, null)]
     [InlineData(4, 100L)]
     [FullData(10, null)]
@@ -212,7 +211,7 @@ public sealed class DelayedExchangeTests
         (_test.Engine.CountsOfDeleted.Counters[Departure.Deleted], _test.Engine.MessageCount).ShouldBe((2, 0));
     }
 
-    [SlowTheory(Tier.Full)]
+    [Theory, Slow(Tier.Full)]
     [InlineData(null)]
     [InlineData(10L)]
     public void A_million_due_messages_are_bounded_work_for_each_entry_and_each_second(long? maxMessages)

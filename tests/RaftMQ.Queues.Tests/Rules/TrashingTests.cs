@@ -295,7 +295,7 @@ public sealed class TrashingTests
         _engine.Do(new RestoreTrash(1, Orders)).Restored.ShouldBe(new Restored(0, IsComplete: true));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void Deleted_empty_queues_do_not_push_out_an_entry_with_messages()
     {
         (QueueEngine engine, EngineResults results, BatchWriter writer) = (new(), new(), new());

@@ -121,7 +121,7 @@ public sealed class UnpackingTests
         workers.Select(worker => _engine.HeldBy(worker, "q").Length).ShouldBe([150, 150, 150, 150]);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_consumer_without_a_prefetch_gets_a_large_batch_in_a_full_broker()
     {
         // Consumers may use 1/128 of the used memory beyond the limit for publishes. Empty queues fill it fastest.

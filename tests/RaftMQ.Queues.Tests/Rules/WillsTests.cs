@@ -161,7 +161,7 @@ public sealed class WillsTests
     }
 
     /// <summary>The end of a run takes fixed steps for each session. Only the wills have a budget.</summary>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(0)]
     [FullData(60_000)]
     public void The_end_of_a_run_with_20000_sessions_is_bounded_and_each_will_follows_once(long expiryMs)

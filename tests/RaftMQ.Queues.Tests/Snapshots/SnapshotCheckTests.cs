@@ -10,7 +10,6 @@ using RaftMQ.Queues.Tests.Model;
 namespace RaftMQ.Queues.Tests.Snapshots;
 
 /// <summary>All other tests of the engine show that the check accepts each valid snapshot.</summary>
-[Sampled]
 [Collection("memory")]
 public sealed class SnapshotCheckTests
 {
@@ -46,7 +45,7 @@ public sealed class SnapshotCheckTests
         errors.Count.ShouldBeGreaterThan(8);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("messages", 100_000)]
     [InlineData("delayed messages with ids and groups", 30_000)]
     [InlineData("shared messages with sparse positions", 50_000)]

@@ -5,7 +5,6 @@ namespace RaftMQ.Replica.Tests.Batches;
 /// <summary>
 /// Every request takes effect once and in the order of its node, whatever happens to messages, leaders and processes.
 /// </summary>
-[Sampled]
 public sealed class BatchDeliveryTests
 {
     [Fact]

@@ -89,7 +89,7 @@ public sealed class SlowClientTests
         Stored.ShouldBeLessThan(ListLength);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_slow_client_does_not_time_out_while_its_requests_make_progress()
     {
         long startMs = _cluster.NowMs;

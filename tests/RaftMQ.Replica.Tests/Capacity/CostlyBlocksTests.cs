@@ -16,7 +16,7 @@ public sealed class CostlyBlocksTests
     private const int Messages = 2_048;
 
     /// <param name="snapshotLogBytes">With 1, a snapshot has the large state. Otherwise the log leads to it.</param>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1, 100_000_000)]
     [InlineData(1, 1)]
     [FullData(3, 100_000_000)]

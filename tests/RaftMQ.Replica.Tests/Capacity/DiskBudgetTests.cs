@@ -94,7 +94,7 @@ public sealed class DiskBudgetTests
             .ShouldBe(new DiskSpaceInput(WalSpace.Ample, freeBytes, BudgetBytes: null), "free space is counted in segments");
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public void A_folder_above_a_lowered_budget_is_freed_by_consuming()
     {
         const int Messages = 24_000;
@@ -131,7 +131,7 @@ public sealed class DiskBudgetTests
         }
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(12, false)]
     [InlineData(12, true)]
     [InlineData(20, false)]
@@ -160,7 +160,7 @@ public sealed class DiskBudgetTests
         cluster.Until(() => IsDone(cluster, PublishOrder));
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(100, false)]
     [InlineData(1_500, false)]
     [InlineData(1_500, true)]

@@ -49,7 +49,7 @@ public sealed class TrashRoomTests
         small.Disk.FreeBytes.ShouldBeInRange(2 * trashBytes, 3 * trashBytes);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_steady_publisher_fills_the_disks_as_far_with_a_full_trash_as_with_none()
     {
         (TestCluster plain, TestCluster withTrash) = (Start(hasSmallDisk: _ => true), Start(hasSmallDisk: _ => true));
@@ -62,7 +62,7 @@ public sealed class TrashRoomTests
         with.ShouldBeInRange(without * 97 / 100, without * 103 / 100);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_purge_frees_a_full_disk()
     {
         TestCluster cluster = Start(hasSmallDisk: _ => true);

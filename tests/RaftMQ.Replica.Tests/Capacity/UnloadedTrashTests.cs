@@ -12,7 +12,7 @@ public sealed class UnloadedTrashTests
 {
     private const int Queues = 100;
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1, false)]
     [InlineData(3, false)]
     [InlineData(3, true)]

@@ -8,7 +8,7 @@ public sealed class SnapshotUpkeepTests
     private const int BodyBytes = 2_500;
 
     /// <summary>Each message has its own page, so segments are more than half full, and are first kept whole.</summary>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1, 2)]
     [InlineData(3, 1)]
     public void An_idle_node_returns_to_its_live_bytes_and_a_fixed_overhead(int nodes, int keptSnapshots)
@@ -74,7 +74,7 @@ public sealed class SnapshotUpkeepTests
     }
 
     /// <summary>The disk gets only a few steps for each message, so that one snapshot follows the other.</summary>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(null)]
     [InlineData(8)]
     public void Snapshots_and_compaction_keep_pace_with_the_log_on_a_slow_disk(int? stepBytes)

@@ -61,7 +61,7 @@ public sealed class StandbyTests
         Standby.Reports.OfType<StandbyContactChanged>().ShouldBe([new StandbyContactChanged(HearsLeader: false)]);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("dead")]
     [InlineData("cut off")]
     [InlineData("slow")]
@@ -115,7 +115,7 @@ public sealed class StandbyTests
         Leader.Replica.Core.Peers.Single(peer => peer.Server.Node == Four).Mode.ShouldBe(PeerMode.Snapshot);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_standby_does_not_take_the_disk_share_of_a_virtual_host_with_a_backlog()
     {
         Start(options => options with { SnapshotLogBytes = 4_000, Raft = options.Raft with { MaxSnapshotPieceBytes = 10 } });

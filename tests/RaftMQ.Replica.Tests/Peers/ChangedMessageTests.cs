@@ -16,7 +16,7 @@ public sealed class ChangedMessageTests
     /// <summary>In this cluster a snapshot once changed the time of its configuration.</summary>
     private const int FailedSeed = 5618;
 
-    [SlowFact]
+    [Fact, Slow]
     public void No_changed_message_ends_a_node() => Run([.. Enumerable.Range(1, 40), FailedSeed]);
 
     [Fact(Explicit = true)]

@@ -172,7 +172,6 @@ public sealed class CutOffNodeTests
     }
 
     [Theory]
-    [Sampled]
     [InlineData(false, CutOffMs)]
     [InlineData(true, CutOffMs)]
     [InlineData(false, 2_000)]

@@ -11,7 +11,7 @@ public sealed class InvalidMessageTests
     private const int Seeds = 60;
     private const int Steps = 60;
 
-    [SlowFact]
+    [Fact, Slow]
     public void No_message_of_a_peer_ends_a_replica()
     {
         long dropped = 0;

@@ -116,7 +116,7 @@ public sealed class StalledDiskTests
         cluster.Do(others[0].Id, Ask.Publish("orders", "afterwards"u8)).Reply.Refusal.ShouldBe(Refusal.None);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void The_number_of_messages_that_wait_for_a_stalled_disk_is_limited()
     {
         TestCluster cluster = WithQueue(seed: 59, out TestNode former);

@@ -15,7 +15,7 @@ namespace RaftMQ.Replica.Tests.Snapshots;
 /// <summary>A snapshot with correct checksums and wrong contents is read or refused.</summary>
 public sealed class ChangedSnapshotTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public void Each_snapshot_is_read_or_refused() => Receive(snapshots: 2_000);
 
     [Fact(Explicit = true)]
@@ -23,7 +23,7 @@ public sealed class ChangedSnapshotTests
         Receive(int.Parse(Environment.GetEnvironmentVariable("RAFTMQ_INPUTS") ?? "1000000", CultureInfo.InvariantCulture));
 
     /// <summary>Otherwise the node would crash when a client receives that message.</summary>
-    [SlowFact]
+    [Fact, Slow]
     public void A_changed_state_with_the_right_hash_has_no_message_after_its_last_entry()
     {
         using var sink = new SnapshotSink(new SimulatedDisk(1), TestNode.WalOptions, () => 1);

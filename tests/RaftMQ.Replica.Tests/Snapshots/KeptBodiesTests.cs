@@ -23,7 +23,7 @@ public sealed class KeptBodiesTests
     private const int Missed = 10;
     private const int BacklogBytes = Backlog * BodyBytes;
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_follower_receives_only_what_it_missed_and_its_last_segment()
     {
         TestCluster cluster = WithOneAway(out TestNode away);
@@ -55,7 +55,7 @@ public sealed class KeptBodiesTests
         RequireMessages(cluster, away, 0, Backlog + Missed);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(false)]
     [InlineData(true)]
     public void A_follower_needs_no_space_for_a_second_copy(bool isBudget)
@@ -118,7 +118,7 @@ public sealed class KeptBodiesTests
         RequireMessages(cluster, deposed, 0, Backlog + Missed);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void Damage_in_a_kept_file_is_found_and_the_repair_copies_all_bodies()
     {
         TestCluster cluster = WithOneAway(out TestNode away);
@@ -160,7 +160,7 @@ public sealed class KeptBodiesTests
         pieces[2].Data.Length.ShouldBeGreaterThan(BacklogBytes);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(true)]
     [InlineData(false)]
     public void A_crash_at_any_operation_leaves_the_old_state_or_the_new_state_with_all_bodies(bool losesPower)

@@ -89,7 +89,7 @@ public sealed class LogRetentionTests
     /// Afterwards the follower gains slowly, so that it needs the leader's log for more than five minutes. A minute has 6 seconds
     /// here, and the snapshot timeout is a tenth of the usual 20 seconds, too.
     /// </summary>
-    [SlowFact]
+    [Fact, Slow]
     public void One_snapshot_is_enough_if_its_transfer_takes_30_minutes_and_its_installation_2_under_load()
     {
         const int MinuteMs = 6_000;

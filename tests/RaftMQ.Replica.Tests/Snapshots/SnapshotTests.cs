@@ -236,7 +236,6 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    [Sampled]
     public void If_a_node_is_killed_while_it_frees_space_the_next_start_continues()
     {
         for (int steps = 0; steps < 24; steps += Effort.Of(quick: 11, gate: 3, full: 1))

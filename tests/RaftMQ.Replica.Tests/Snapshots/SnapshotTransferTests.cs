@@ -49,7 +49,7 @@ public sealed class SnapshotTransferTests
         cluster.Until(() => node.Reports.Contains(new NodeCutOff()));
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1, 1024 * 1024)]
     [InlineData(2, 100)]
     [InlineData(3, 7)]

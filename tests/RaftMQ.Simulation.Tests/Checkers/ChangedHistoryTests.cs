@@ -75,7 +75,7 @@ public sealed class ChangedHistoryTests
 
     public static TheoryData<string> Changes => [.. ChangesByName.Keys];
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Changes))]
     public void The_order_of_the_log_shows_a_change(string name)
     {

@@ -31,7 +31,7 @@ public sealed class AdaptiveElectionTimeoutTests
         LossPerMillion = 100_000,
     };
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_cluster_on_a_slow_network_starts_and_keeps_its_leader()
     {
         foreach (SimulatedCluster cluster in LedClustersOn(Wan, comesUpWithin: 15 * Second))
@@ -43,7 +43,7 @@ public sealed class AdaptiveElectionTimeoutTests
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void A_cluster_on_a_lossy_network_has_no_unnecessary_elections()
     {
         foreach (SimulatedCluster cluster
@@ -55,7 +55,7 @@ public sealed class AdaptiveElectionTimeoutTests
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void The_election_timeout_falls_again_when_the_network_is_fast()
     {
         foreach (SimulatedCluster cluster in LedClustersOn(Wan, comesUpWithin: 15 * Second))

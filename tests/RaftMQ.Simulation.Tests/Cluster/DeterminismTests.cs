@@ -8,7 +8,6 @@ public sealed class DeterminismTests
     public static TheoryData<ulong> Seeds => Effort.Of<TheoryData<ulong>>(quick: [1], gate: [1], full: [1, 2, 3, 4]);
 
     [Theory]
-    [Sampled]
     [MemberData(nameof(Seeds))]
     public void The_same_seed_gives_exactly_the_same_trace(ulong seed)
     {
@@ -21,7 +20,7 @@ public sealed class DeterminismTests
         second.Reached.ShouldBe(first.Reached);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void The_hash_does_not_depend_on_whether_the_trace_is_printed()
     {
         ulong unread = SimulationRunner.Make(new SimulationOptions { Seed = 5, Events = 3_000 }).TraceHash;
@@ -29,7 +28,7 @@ public sealed class DeterminismTests
         Traced(5).Result.TraceHash.ShouldBe(unread);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void Another_seed_gives_another_run()
     {
         ulong[] hashes =
@@ -53,7 +52,7 @@ public sealed class DeterminismTests
         Shape(FaultKind.Crash, FaultKind.Loss).ShouldBe(Shape());
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(6ul)]
     [InlineData(11ul)]
     [InlineData(12ul)]

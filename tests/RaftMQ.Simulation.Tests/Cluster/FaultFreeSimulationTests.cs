@@ -6,7 +6,7 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 /// <summary>Without faults there are no failures, and clients get responses.</summary>
 public sealed partial class FaultFreeSimulationTests
 {
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public void A_run_without_faults_succeeds_for_each_cluster_size()
     {
         var sizes = new SortedSet<int>();

@@ -8,7 +8,7 @@ public sealed class OperatorTests
 {
     private static readonly FaultKind[] Kinds = [FaultKind.Membership, FaultKind.Crash, FaultKind.Partition, FaultKind.Delay];
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public void Every_kind_of_change_and_every_kind_of_result_happens()
     {
         List<string> lines = [];

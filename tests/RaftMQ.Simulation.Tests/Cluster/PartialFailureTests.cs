@@ -8,7 +8,6 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 /// nodes do. Then nothing changes any more. An idle cluster may first need two seconds to wake up
 /// (src/RaftMQ.Replica/README.md#idle-clusters).
 /// </summary>
-[Sampled]
 public sealed class PartialFailureTests
 {
     private const long Second = 1_000_000;

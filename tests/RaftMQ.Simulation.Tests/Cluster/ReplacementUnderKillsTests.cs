@@ -29,7 +29,7 @@ public sealed class ReplacementUnderKillsTests
         where Effort.Tier == Tier.Full || (role, leaderLeaves) is (Role.Leader, true) or (Role.Comes, false)
         select (role, leaderLeaves));
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Victims))]
     public void The_other_nodes_continue_and_the_change_is_completed(Role victim, bool leaderLeaves)
     {

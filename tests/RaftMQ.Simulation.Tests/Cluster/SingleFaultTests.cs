@@ -7,7 +7,7 @@ public sealed class SingleFaultTests
 {
     public static TheoryData<FaultKind> Kinds => [.. Enum.GetValues<FaultKind>()];
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Kinds))]
     public void A_run_with_one_kind_of_fault_succeeds(FaultKind kind)
     {
@@ -21,7 +21,7 @@ public sealed class SingleFaultTests
         }
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(Profile.Any)]
     [InlineData(Profile.Formation)]
     [InlineData(Profile.SingleNode)]

@@ -5,7 +5,7 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 /// <summary>A situation is counted only if it really happened. The tier T1 requires that each situation happens.</summary>
 public sealed class SituationTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public void The_end_of_a_process_never_separates_a_term_from_its_log_entries_within_a_segment()
     {
         // Written data survives the end of the process, and a term is written together with its log entries. Only a write unit

@@ -8,7 +8,7 @@ public sealed class SearchTests : IDisposable
 {
     private readonly string _path = Path.GetTempFileName();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_short_search_finds_no_ratio_of_bytes_above_two()
     {
         int count = Effort.Of(gate: 50, full: 200);
@@ -19,7 +19,7 @@ public sealed class SearchTests : IDisposable
         output.ShouldContain($"{count} sequences");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Sequences_that_once_exceeded_their_estimates_stay_within_them()
     {
         (int exitCode, string output) = await RunAsync("--replay", Path.Combine(AppContext.BaseDirectory, "Search", "found.txt"));

@@ -8,7 +8,6 @@ namespace RaftMQ.Simulator.Tests.Search;
 public sealed class TightHistoryTests
 {
     [Fact]
-    [Sampled]
     public void Random_histories_near_the_limit_break_no_promise()
     {
         IEnumerable<int> seeds = Enumerable.Range(1, Effort.Of(quick: 20, gate: 300, full: 3_000));
@@ -20,7 +19,7 @@ public sealed class TightHistoryTests
 
     /// <summary>Version 4 has no rule for these promises. So this shows that each oracle can find a fault.</summary>
     /// <param name="firstSeed">Where the search begins. This only saves time.</param>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(PromiseKind.Memory, 24)]
     [InlineData(PromiseKind.Trash, 152)]
     [InlineData(PromiseKind.Rest, 152)]

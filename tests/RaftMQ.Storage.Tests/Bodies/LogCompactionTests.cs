@@ -134,7 +134,6 @@ public sealed class LogCompactionTests
     }
 
     [Theory]
-    [Sampled]
     [InlineData(1, false, false)]
     [InlineData(2, false, true)]
     [InlineData(3, true, false)]

@@ -57,7 +57,7 @@ public sealed class BodyFileTests
         folder.Inspect().OtherFiles.ShouldContain(new InspectedFile("bodies.tmp", 0, FileUse.Temporary));
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(Copy)]
     [InlineData(Segment)]
     public void A_file_with_a_flipped_bit_is_valid_only_if_its_bodies_can_be_read(string name)

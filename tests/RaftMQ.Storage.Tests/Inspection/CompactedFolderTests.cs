@@ -9,7 +9,7 @@ namespace RaftMQ.Storage.Tests.Inspection;
 /// <summary>An inspection and a start agree about folders after random operations and damage.</summary>
 public sealed class CompactedFolderTests
 {
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(3, true)]
@@ -36,7 +36,7 @@ public sealed class CompactedFolderTests
         damaged.ShouldBeGreaterThan(80);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(5, false)]
     [InlineData(6, true)]
     public void After_a_crash_the_inspection_finds_no_damage_and_a_node_starts(int seed, bool smallSteps)

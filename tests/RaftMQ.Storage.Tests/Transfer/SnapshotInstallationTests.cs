@@ -123,7 +123,6 @@ public sealed class SnapshotInstallationTests
     }
 
     [Fact]
-    [Sampled]
     public void Any_flipped_bit_is_detected_and_nothing_is_installed()
     {
         using CompactedLog from = Leader(out _);

@@ -11,7 +11,7 @@ namespace RaftMQ.Storage.Tests.Wal;
 /// </summary>
 public sealed class PowerLossTests
 {
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -20,7 +20,7 @@ public sealed class PowerLossTests
     [InlineData(6)]
     public void Synced_data_survives_if_the_power_fails_at_any_operation(int seed) => FailAtEveryOperation(seed, null);
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

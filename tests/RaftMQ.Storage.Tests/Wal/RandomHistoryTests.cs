@@ -22,7 +22,6 @@ public sealed class RandomHistoryTests
     }
 
     [Theory]
-    [Sampled]
     [InlineData(false)]
     [InlineData(true)]
     public void The_log_always_contains_the_same_entries_as_the_list(bool inSmallSteps)
@@ -95,7 +94,6 @@ public sealed class RandomHistoryTests
 
     /// <summary>dotNext #292: a wrong offset at the end of a segment. All sizes around that end are tested.</summary>
     [Theory]
-    [Sampled]
     [InlineData(0)]
     [InlineData(2_500)]
     public void Payloads_of_all_sizes_can_be_read_at_the_end_of_a_segment(int bytesBeforeEnd)

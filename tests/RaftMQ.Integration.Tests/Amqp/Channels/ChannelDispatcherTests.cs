@@ -253,7 +253,7 @@ public sealed class ChannelDispatcherTests : ChannelTest
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_transaction_of_acknowledgements_may_be_larger_than_a_log_entry()
     {
         const int Messages = 25_000;

@@ -11,7 +11,6 @@ using RaftMQ.Queues.Settings;
 namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>A full broker pauses a publisher, and neither loses nor reorders its messages.</summary>
-[Extended]
 public sealed class PausedPublisherTests : ChannelTest
 {
     private const int FrameBytes = 131_072;
@@ -223,7 +222,7 @@ public sealed class PausedPublisherTests : ChannelTest
             cluster.Node.ReadAsync(state => state.Used(0, Resource.Messages), default).AsTask().Result.Value == 200);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Messages_that_began_on_many_channels_before_the_pause_do_not_pass_its_buffer()
     {
         await DeclareAsync("a");
@@ -250,7 +249,7 @@ public sealed class PausedPublisherTests : ChannelTest
         await WhenReadyAsync("a", channels.Length);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_at_its_request_limit_slows_a_publisher_down_and_keeps_its_order()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(configure: options => options with { MaxRequests = 3 });

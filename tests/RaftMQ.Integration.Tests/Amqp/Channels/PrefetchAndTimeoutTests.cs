@@ -7,12 +7,11 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>How many messages a consumer may hold, and for how long.</summary>
-[Extended]
 public sealed class PrefetchAndTimeoutTests : ChannelTest
 {
     private const int Published = 8;
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Prefetch_zero_lets_a_consumer_of_a_classic_queue_hold_more_than_any_prefetch_count()
     {
         await FillAsync("a", 66_000);

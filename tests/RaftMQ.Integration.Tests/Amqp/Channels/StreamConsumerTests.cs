@@ -8,7 +8,6 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Integration.Tests.Amqp.Channels;
 
 /// <summary>Consumers of a stream. The body of a message is its offset.</summary>
-[Extended]
 public sealed class StreamConsumerTests : ChannelTest
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
@@ -34,7 +33,7 @@ public sealed class StreamConsumerTests : ChannelTest
         Delivered.ShouldBe(Enumerable.Range(first, 10 - first).Select(offset => $"c:{offset}"));
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_replay_without_a_prefetch_has_all_offsets_and_needs_only_the_entry_of_its_subscription(bool autoAck)

@@ -11,7 +11,6 @@ namespace RaftMQ.Integration.Tests.Amqp.Channels;
 /// A worker publishes its result, and then acknowledges its input. On a full broker, the input or the result always exists, and
 /// the worker goes on unless it would fill the broker further.
 /// </summary>
-[Extended]
 public sealed class WorkerOfFullBrokerTests : ChannelTest
 {
     private const int Jobs = 20;

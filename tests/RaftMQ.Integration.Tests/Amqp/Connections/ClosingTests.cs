@@ -9,7 +9,6 @@ using RaftMQ.Queues.Views;
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>The end of channels and connections.</summary>
-[Extended]
 public sealed class ClosingTests
 {
     private const int Messages = 500;

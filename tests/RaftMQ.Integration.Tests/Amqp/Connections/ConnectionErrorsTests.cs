@@ -12,7 +12,6 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>What the log, the API and the command line say about the clients of AMQP.</summary>
-[Extended]
 public sealed class ConnectionErrorsTests
 {
     [Fact]

@@ -11,7 +11,6 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>Clients that do not read, acknowledge or finish what they send stay within the memory for connections.</summary>
-[Extended]
 public sealed class ConnectionMemoryTests
 {
     private const int FrameBytes = 131_072;
@@ -104,7 +103,7 @@ public sealed class ConnectionMemoryTests
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_client_that_collects_tags_of_deleted_queues_is_evicted_and_its_messages_return()
     {
         await using TestCluster cluster = await StartAsync();
@@ -196,7 +195,7 @@ public sealed class ConnectionMemoryTests
     }
 
     /// <param name="count">The frames in half a second. With the larger number, the node never waits for the client.</param>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData((byte)FrameType.Heartbeat, 0, 0, 0)]
     [InlineData((byte)FrameType.Heartbeat, 0, 0, 10_000)]
     [InlineData((byte)FrameType.Heartbeat, 0, 0, 100_000)]

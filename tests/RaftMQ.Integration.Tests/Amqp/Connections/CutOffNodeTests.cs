@@ -16,7 +16,7 @@ public sealed class CutOffNodeTests
 {
     private static readonly Dictionary<string, object?> SingleActive = new() { ["x-single-active-consumer"] = true };
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_connection_is_closed_before_the_next_single_active_consumer_gets_its_message()
     {
         await using TestCluster cluster = await StartAsync();
@@ -58,7 +58,7 @@ public sealed class CutOffNodeTests
         received.ShouldBe(0);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_stock_client_uses_the_next_address_while_a_node_is_cut_off()
     {
         await using TestCluster cluster = await StartAsync();

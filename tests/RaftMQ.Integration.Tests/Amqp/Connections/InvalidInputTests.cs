@@ -5,7 +5,6 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>What a client may send by mistake or on purpose.</summary>
-[Sampled]
 public sealed class InvalidInputTests
 {
     private const int Mutations = 1_000;

@@ -9,7 +9,6 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
 
 /// <summary>Exactly the time in which the node waits for a client counts against that client.</summary>
-[Extended]
 public sealed class WaitingClientTests
 {
     private const int ClientBytes = 2_000_000;
@@ -152,7 +151,7 @@ public sealed class WaitingClientTests
         await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.MessageCount == 0);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_transaction_that_collects_acknowledgements_without_end_is_closed()
     {
         const int Messages = 2_000;

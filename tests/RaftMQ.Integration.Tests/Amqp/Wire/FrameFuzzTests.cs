@@ -24,7 +24,7 @@ public sealed class FrameFuzzTests
 
     private readonly byte[] _valid = ValidFrames();
 
-    [SlowFact]
+    [Fact, Slow]
     public void Each_input_is_read_or_refused_and_takes_little_memory() => Decode(inputs: 50_000, seed: 1);
 
     [Fact(Explicit = true)]

@@ -121,7 +121,7 @@ public sealed class ManagementNodeTests : ChannelTest
         ];
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_list_of_bindings_beyond_4_MiB_is_refused()
     {
         await DeclareAsync("q");

@@ -10,7 +10,6 @@ using static RaftMQ.Testing.Http.SecuredService;
 namespace RaftMQ.Integration.Tests.Broker.Security;
 
 /// <summary>Who may log in from where, and how often. The addresses are never connected to.</summary>
-[Extended]
 public sealed class LoginLimitTests
 {
     private const string Refused = "not-authenticated";

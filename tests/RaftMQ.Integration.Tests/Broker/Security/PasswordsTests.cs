@@ -85,7 +85,7 @@ public sealed class PasswordsTests
         node.Access.Passwords.IsVerified(user, password).ShouldBe(true);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_first_login_replaces_a_hash_of_release_0_1_0()
     {
         await using SecuredService node = await SecuredService.StartAsync(options => options with { PasswordCost = null });

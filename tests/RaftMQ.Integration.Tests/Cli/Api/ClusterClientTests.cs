@@ -14,7 +14,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Cli.Api;
 
 /// <summary>Which nodes <c>raftmq cluster</c> calls. The nodes are stubs that listen on real ports.</summary>
-[Extended]
 public sealed class ClusterClientTests : IAsyncLifetime
 {
     private const string Nowhere = "127.0.0.1:1";
@@ -79,7 +78,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         _one.Node.Changes.Count.ShouldBe(1);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task An_unreachable_leader_is_named_in_the_error()
     {
         Say(_one, node: 1, leader: 2, addressOfTwo: Nowhere);
@@ -202,7 +201,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
     /// A machine with a suspended process accepts connections and does not respond. With a full backlog or without power, it does
     /// not even accept them.
     /// </summary>
-    [SlowTheory(Tier.Full)]
+    [Theory, Slow(Tier.Full)]
     [InlineData(false, 4)]
     [InlineData(true, 2)]
     public async Task A_silent_node_ends_the_command_only_after_the_long_timeout(bool isFull, int seconds)
@@ -220,7 +219,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         failure.Message.ShouldMatch($@"http://{silent.LocalEndPoint}\b.* {seconds} s\b.*name another$");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_silent_leader_is_skipped_once_and_awaited_if_a_follower_still_names_it()
     {
         using Socket silent = ListenInSilence();

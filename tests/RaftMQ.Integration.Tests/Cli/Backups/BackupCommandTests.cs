@@ -51,7 +51,7 @@ public sealed class BackupCommandTests : IDisposable
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task An_interrupted_backup_leaves_no_file()
     {
         Task responding = RespondAsync(
@@ -69,7 +69,7 @@ public sealed class BackupCommandTests : IDisposable
         Directory.GetFiles(_folder).ShouldBeEmpty();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_backup_from_a_silent_node_fails_and_names_the_node()
     {
         (int code, _, string error) =

@@ -15,7 +15,7 @@ public sealed class BackupEncryptionTests
     private static byte[] CompressedByGpg => Convert.FromBase64String(
         "jA0ECQMCQ7wS4jQYDUoB0kMBC1nXV9RWtyvM6wQR7lmLeErW3sOu8S/OT4DHjzWXZUaYN+lWtArh0GVVmfSl83Bakk2MlsF7MmTovWe+ZFq5Ui/e");
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_backup_is_encrypted_while_it_is_written_and_can_be_read_again()
     {
         byte[] plain = new byte[1_000_000];

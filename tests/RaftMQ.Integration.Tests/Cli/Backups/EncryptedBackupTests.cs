@@ -10,7 +10,7 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
     private const string Passphrase = "grüne Äpfel im Mai";
     private const string Message = "the secret order";
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task An_encrypted_backup_is_restored_only_with_its_passphrase_and_only_if_it_is_intact()
     {
         ConfigurationFile file = ServeFile();
@@ -59,7 +59,7 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
     }
 
     /// <summary>Slow, because the command derives the key before it connects.</summary>
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public Task A_failed_encrypted_backup_leaves_no_file() =>
         A_refused_backup_leaves_no_file(Passphrase, "--encrypt", 6, "127.0.0.1:1");
 

@@ -4,7 +4,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Cli.Backups;
 
 /// <summary><c>raftmq restore</c> and <c>raftmq recover</c> with a source that they cannot use.</summary>
-[Extended]
 public sealed class RefusedRestoreTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-backup-").FullName;

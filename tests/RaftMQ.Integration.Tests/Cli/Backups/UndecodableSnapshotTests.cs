@@ -11,7 +11,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Cli.Backups;
 
 /// <summary>What an operator sees of a snapshot whose checksums are right, and whose state a bug has spoiled.</summary>
-[Extended]
 public sealed class UndecodableSnapshotTests : IDisposable
 {
     private readonly NodeFolder _folder = new();

@@ -3,7 +3,6 @@ using System.Text.Json;
 namespace RaftMQ.Integration.Tests.Cli.Messages;
 
 /// <summary>The messages that wait in a delayed exchange, in the command line and in both HTTP APIs.</summary>
-[Extended]
 public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
 {
     [Fact]

@@ -7,7 +7,6 @@ using RaftMQ.Testing.Processes;
 namespace RaftMQ.Integration.Tests.Cli.Messages;
 
 /// <summary><c>raftmq read</c> and <c>queue offsets</c>, and what the other commands show of a stream.</summary>
-[Extended]
 public sealed class StreamCommandTests : ServiceCommandTestBase
 {
     private const string Read = "POST /v1/queues/log/read";
@@ -47,7 +46,7 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
         (await Api.Get("/v1/queues/log/offsets")).Json.GetProperty("total").GetInt32().ShouldBe(0);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_offset_does_not_pass_a_message_that_was_not_written()
     {
         await FillAsync(3);

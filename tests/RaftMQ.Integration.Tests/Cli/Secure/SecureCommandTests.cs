@@ -19,7 +19,7 @@ public sealed class SecureCommandTests : IDisposable
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Init_creates_private_folders_that_a_node_accepts_and_never_replaces_them()
     {
         (int code, string output, string error) = await RunAsync($"init mq1,10.0.0.1 mq2 --json --password-file {PasswordFile}");
@@ -41,7 +41,7 @@ public sealed class SecureCommandTests : IDisposable
         Directory.GetFileSystemEntries(_root).ShouldBe([Secrets]);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Init_creates_the_lock_file_so_that_a_later_command_of_root_does_not_own_it()
     {
         await RunAsync($"init mq1 --password-file {PasswordFile}");
@@ -49,7 +49,7 @@ public sealed class SecureCommandTests : IDisposable
         File.Exists(Path.Combine(Secrets, ".lock")).ShouldBeTrue();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_renewed_certificate_keeps_its_names_and_the_old_authority_stays_until_all_are_renewed()
     {
         (await RunAsync($"init mq1,10.0.0.1 --password-file {PasswordFile}")).Output.ShouldContain(PasswordFile);
@@ -66,7 +66,7 @@ public sealed class SecureCommandTests : IDisposable
         HostsOf("mq1").ShouldBe(["mq1", "*.example.com", "10.0.0.1", "localhost", "127.0.0.1", "::1"], ignoreOrder: true);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_new_node_gets_an_unused_id_and_all_files_name_only_the_nodes_that_are_left()
     {
         await RunAsync($"init mq1 fd00::2,mq2 mq3 --password-file {PasswordFile}");
@@ -94,7 +94,7 @@ public sealed class SecureCommandTests : IDisposable
         ConfigurationOf("mq4").Join.ShouldBeNull();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Commands_that_run_at_the_same_time_take_turns_and_give_each_node_its_own_id()
     {
         await RunAsync($"init mq1 --password-file {PasswordFile}");

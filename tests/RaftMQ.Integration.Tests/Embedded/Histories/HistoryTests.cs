@@ -9,7 +9,6 @@ public sealed class HistoryTests
     public static TheoryData<int> Seeds => [.. Effort.Of(quick: [7], gate: [0, 1, 2, 7], Enumerable.Range(0, 12))];
 
     [Theory]
-    [Sampled]
     [MemberData(nameof(Seeds))]
     public Task No_message_is_lost_doubled_or_out_of_order(int seed) => History.RunAsync(seed);
 

@@ -37,7 +37,7 @@ public sealed class EveryNodeTests : IAsyncLifetime
         (await _nodes[0].Get("/message/orders")).Reason.ShouldBe("empty");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Leader_and_follower_refuse_every_invalid_request_without_a_log_entry()
     {
         NodeStatus before = _cluster.QueuesOf(1).Status;
@@ -57,7 +57,7 @@ public sealed class EveryNodeTests : IAsyncLifetime
             wrong.ShouldHaveResponseFrom(await RawRequest.SendAsync(node.Address, wrong.Request));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Settings_apply_on_every_node_and_survive_a_restart()
     {
         const string Clicks = "/v1/queues/clicks";

@@ -12,7 +12,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Http.Connections;
 
 /// <summary>One user cannot use up the memory of the HTTP port or the time of the replica.</summary>
-[Extended]
 public sealed class GreedyClientTests : IAsyncDisposable
 {
     private const int Bindings = 100;
@@ -30,7 +29,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
 
     private long IncomingBytes => _node.Access.Memory.BytesOf(MemoryUse.Incoming);
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("/api/bindings/%2F")]
     [InlineData("/api/definitions/%2F")]
     [InlineData("/v1/bindings")]
@@ -50,7 +49,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
         (await own).Status.ShouldBe(200);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("eve")]
     [InlineData("admin")]
     public async Task A_client_that_does_not_read_gives_way_to_a_waiting_list(string waiting)
@@ -67,7 +66,7 @@ public sealed class GreedyClientTests : IAsyncDisposable
     }
 
     /// <summary>Kestrel measures rates with the real clock. The high rate takes away the credit for the first bytes.</summary>
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_response_survives_the_pauses_of_a_slow_reader()
     {
         await StartAsync(new HttpOptions { MinDataBytesPerSecond = 1_000_000 });

@@ -51,7 +51,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
     /// The routes come from the route table, so a new route is checked without a new test. The backup is left out: only an
     /// administrator gets it, and its snapshot would disturb the measurements.
     /// </summary>
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task No_response_holds_more_memory_than_it_pays_for()
     {
         Service node = await state.GetAsync();
@@ -92,7 +92,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
         faults.ShouldBeEmpty();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_export_of_a_session_pays_for_its_bytes_and_for_their_Base64()
     {
         Service node = await state.GetAsync();
@@ -104,7 +104,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
         paid.ShouldBeGreaterThan(LargeState.Filters * LargeState.FilterBytes * (3 + 4) / 3);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Prometheus_gets_all_readers_while_unread_scrapes_fill_the_port()
     {
         await using ClientListener port = await ListenAsync(await state.GetAsync(), HttpApi.UseOnlyMetrics);
@@ -119,7 +119,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
         _unread.ForEach(client => client.Dispose());
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Prometheus_gets_all_queues_while_the_node_is_low_on_memory()
     {
         Service node = await state.GetAsync();
@@ -134,7 +134,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
         status.ShouldBe("200");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Unread_scrapes_of_many_queues_stay_within_the_budget_and_give_way()
     {
         Service node = await state.GetAsync();
@@ -156,7 +156,7 @@ public sealed class LargeStateTests(LargeState state) : IClassFixture<LargeState
         _unread.ForEach(client => client.Dispose());
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_client_that_reads_10_kB_a_second_gets_a_list_that_is_larger_than_its_grant()
     {
         Service node = await state.GetAsync();

@@ -10,14 +10,13 @@ using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Management;
 
-[Extended]
 public sealed class HealthRoutesTests
 {
     private const string Checks = "/api/health/checks/";
 
     /// <param name="members">For each node: voter, learner, incoming or outgoing, by its first letter.</param>
     /// <param name="critical">For each node that is up: whether the cluster needs it.</param>
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("v", 0, "-")]
     [InlineData("vv", 0, "xx")]
     [InlineData("vl", 0, "x-")]
@@ -210,7 +209,7 @@ public sealed class HealthRoutesTests
         overview.Problems.Count(problem => problem.Code == "slow-disk").ShouldBe(critical == "---" ? 0 : 1);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_removal_is_refused_if_the_remaining_voters_are_no_majority()
     {
         await using ReportedCluster cluster = await ReportedCluster.StartAsync("vvv");

@@ -203,7 +203,7 @@ public sealed class ManagementApiTests
         reply.Json.EnumerateArray().Select(message => message.GetProperty("message_count").GetInt32()).ShouldBe([3, 2]);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_get_returns_as_many_messages_as_it_asks_for_or_is_refused()
     {
         await using Service service = await StartAsync(Service.SmallLimits with { MaxMessages = 2_000 });
@@ -264,7 +264,7 @@ public sealed class ManagementApiTests
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_costly_pattern_for_a_list_is_refused()
     {
         await using Service service = await Service.StartAsync(new EngineLimits());

@@ -3,7 +3,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Http.Management;
 
 /// <summary>Topic permissions, tags and virtual hosts, as the management API sets them.</summary>
-[Extended]
 public sealed class ManagementUserTests : IAsyncLifetime
 {
     private const string Topics = "/api/topic-permissions/%2F/app";

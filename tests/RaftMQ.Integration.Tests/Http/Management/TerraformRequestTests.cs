@@ -8,7 +8,6 @@ namespace RaftMQ.Integration.Tests.Http.Management;
 /// The requests of Terraform's provider for RabbitMQ. The provider creates a resource, reads it back, and plans a change for each
 /// difference. For a queue or an exchange, that change deletes the resource.
 /// </summary>
-[Extended]
 public sealed class TerraformRequestTests
 {
     private const string Nested = """ "team":{"name":"é<","ids":[1,2.0,"3",{"on":true}]},"big":9007199254740993,"part":0.25 """;

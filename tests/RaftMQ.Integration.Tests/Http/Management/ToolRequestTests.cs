@@ -6,7 +6,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Http.Management;
 
 /// <summary>The requests of operators' tools, with the fields that each tool reads.</summary>
-[Extended]
 public sealed class ToolRequestTests
 {
     [Theory]

@@ -7,7 +7,7 @@ namespace RaftMQ.Integration.Tests.Http.Pipeline;
 /// <summary>A body of many tiny JSON values cannot use up the memory of a node.</summary>
 public sealed class JsonTokenTests
 {
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("/v1/queues/jobs/receive", HttpLimits.MaxJsonTokens)]
     [InlineData("/api/queues/%2F/jobs/get", HttpLimits.MaxJsonTokens)]
     [InlineData("/api/definitions", HttpLimits.MaxDefinitionTokens)]

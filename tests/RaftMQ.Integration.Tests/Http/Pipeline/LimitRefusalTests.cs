@@ -229,7 +229,7 @@ public sealed partial class LimitRefusalTests
         served.Status.ShouldBe(200);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_refusal_of_slow_header_fields_has_reason_and_limit()
     {
         await using Service service = await Service.StartAsync(http: new HttpOptions { HeadersTimeoutMs = 1_000 });
@@ -246,7 +246,7 @@ public sealed partial class LimitRefusalTests
             .ShouldMatch("^1000 .*http.headersTimeoutMs");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task An_idle_connection_is_closed_after_its_timeout()
     {
         await using Service service = await Service.StartAsync(http: new HttpOptions { KeepAliveMs = 1_000 });

@@ -4,7 +4,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Http.Pipeline;
 
 /// <summary>Unicode works everywhere, and a path is decoded exactly once.</summary>
-[Extended]
 public sealed class NameEncodingTests
 {
     public static TheoryData<string> Texts =>
@@ -129,7 +128,7 @@ public sealed class NameEncodingTests
         body.RootElement.GetProperty("message").GetString().ShouldBe(message);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(4_000)]

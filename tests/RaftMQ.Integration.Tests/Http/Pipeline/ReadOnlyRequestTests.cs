@@ -12,7 +12,6 @@ public sealed class ReadOnlyRequestTests
         [.. Routes.All.Where(route => route.Method == "GET" && route.Path != "/message/{topic}").Select(route => route.Path)];
 
     [Theory]
-    [Extended]
     [MemberData(nameof(Paths))]
     public async Task A_get_leaves_the_state_as_it_is(string path)
     {

@@ -11,7 +11,7 @@ public sealed class RefusedUploadTests
 {
     private const int FarTooMany = 60_000_000;
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("PUT /message", "Content-Length: 60000000", "", 413)]
     [InlineData("PUT /message", "Transfer-Encoding: chunked", "3938700\r\n", 413)]
     [InlineData("PUT /nothing-of-the-kind", "Content-Length: 60000000", "", 404)]

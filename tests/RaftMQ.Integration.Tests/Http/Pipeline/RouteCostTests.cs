@@ -28,7 +28,7 @@ public sealed class RouteCostTests
         "POST /api/definitions", "POST /api/definitions/{vhost}",
     ];
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task No_route_for_one_thing_visits_the_other_queues_exchanges_and_bindings()
     {
         Dictionary<string, Cost> alone = await MeasureAsync(others: 0, (_, _, attempt) => attempt == 2);

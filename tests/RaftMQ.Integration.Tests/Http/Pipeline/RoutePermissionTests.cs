@@ -58,7 +58,6 @@ public sealed class RoutePermissionTests
     }
 
     [Theory]
-    [Extended]
     [MemberData(nameof(Groups))]
     public async Task Each_gets_the_expected_response_and_a_refusal_changes_nothing(string group)
     {

@@ -39,14 +39,12 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task No_response_to_a_tenant_has_a_name_of_another_tenant() =>
         ShouldNotLeak(await SweepAsync($"{Own}-user", Own, Own), successes: 80);
 
     /// <param name="host">Whose virtual host the requests name.</param>
     /// <param name="things">Whose queues, users, connections and so on the requests name.</param>
     [Theory]
-    [Extended]
     [InlineData(Own, Other)]
     [InlineData(Other, Own)]
     [InlineData(Other, Other)]
@@ -55,7 +53,6 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
 
     /// <summary>Shows that the sweep would see a leak.</summary>
     [Fact]
-    [Extended]
     public async Task An_administrator_sees_the_names_of_the_other_tenant_in_many_responses() =>
         (await SweepAsync("admin", Own, Own)).Count(each => each.Text.Contains(Other, StringComparison.Ordinal))
             .ShouldBeGreaterThan(15);

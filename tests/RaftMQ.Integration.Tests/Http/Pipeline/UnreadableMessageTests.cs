@@ -34,7 +34,6 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     [Theory]
-    [Extended]
     [InlineData("^alice", ".*")]
     [InlineData("^(alice|later|news)", "^alice")]
     public async Task No_response_has_a_marker_that_the_user_may_write_but_not_read(string names, string topics)
@@ -47,7 +46,6 @@ public sealed class UnreadableMessageTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task A_user_that_may_read_sees_the_marker()
     {
         await PermitTopicsAsync("later", ".*", Marker);

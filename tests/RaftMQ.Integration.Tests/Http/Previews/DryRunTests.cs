@@ -25,7 +25,6 @@ public sealed class DryRunTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _service.DisposeAsync();
 
     [Fact]
-    [Sampled]
     public async Task In_random_states_a_dry_run_changes_nothing_and_names_what_the_request_then_does()
     {
         var random = new RandomDefinitions(seed: 1);
@@ -82,7 +81,6 @@ public sealed class DryRunTests : IAsyncLifetime
     }
 
     [Fact]
-    [Sampled]
     public async Task In_random_states_the_import_of_an_export_gives_each_of_its_objects_its_earlier_state()
     {
         var random = new RandomDefinitions(seed: 2);

@@ -54,7 +54,7 @@ public sealed class PurgeAndRedriveTests
         (await service.Post(Jobs + "/purge", key: "k")).Reason.ShouldBe("partly-done");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_repetition_finishes_a_purge_that_was_interrupted()
     {
         await using Service service = await Service.StartAsync(SmallSteps);

@@ -6,7 +6,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Http.Status;
 
 /// <summary><c>GET /v1/events</c>.</summary>
-[Extended]
 public sealed class EventStreamTests
 {
     [Fact]

@@ -13,7 +13,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Monitoring.Diagnosis;
 
 /// <summary>Messages that vanish: the recent drops, the counts of exchanges, and the warnings about them.</summary>
-[Extended]
 public sealed class DropTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -11,7 +11,6 @@ namespace RaftMQ.Integration.Tests.Monitoring.Diagnosis;
 /// The faults and the healthy patterns that trials have planted, side by side in one broker for 15 minutes of a fake clock. The
 /// names of all queues and exchanges of a pattern begin with the name of the pattern.
 /// </summary>
-[Extended]
 public sealed class PlantedPatternTests : MqttScene
 {
     private const int Start = 300;

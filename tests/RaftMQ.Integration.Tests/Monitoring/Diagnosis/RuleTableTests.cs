@@ -14,7 +14,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Monitoring.Diagnosis;
 
 /// <summary>The diagnosis of one queue. The test sets the time of the log. Each reading also checks the list of queues.</summary>
-[Extended]
 public sealed class RuleTableTests : IAsyncLifetime
 {
     private const string Jobs = "/v1/queues/jobs";

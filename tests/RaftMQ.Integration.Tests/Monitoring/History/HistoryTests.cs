@@ -141,7 +141,7 @@ public sealed class HistoryTests : IAsyncLifetime
         (await Http.Get(Jobs)).Json.Show("message_stats.deliver_get_details.rate", PublishRate).ShouldBe("0 1");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Samples_are_five_seconds_apart_for_ten_minutes_and_a_minute_apart_for_an_hour()
     {
         for (int i = 0; i < 800; i++)

@@ -98,7 +98,7 @@ public sealed class JournalFolderTests
         _files.List().Count(name => name.StartsWith("losses", StringComparison.Ordinal)).ShouldBe(1);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public void No_flood_pushes_out_a_rare_event_or_another_virtual_host_and_the_budget_holds()
     {
         _budgetBytes = Limit;
@@ -127,7 +127,7 @@ public sealed class JournalFolderTests
         _folder.CoverageOf(1, JournalSection.Traffic, JournalSection.Losses).Gaps.ShouldBeEmpty();
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData(20_000, false)]
     [InlineData(50_000, true)]
     public void Above_the_rate_limit_only_the_busy_queue_is_skipped_and_the_result_says_so(int perSecond, bool isSkipped)

@@ -11,7 +11,6 @@ using RaftMQ.Testing.Http;
 namespace RaftMQ.Integration.Tests.Monitoring.Journal;
 
 /// <summary>Traces, histories and searches, as clients see them.</summary>
-[Extended]
 public sealed class JournalSessionTests
 {
     private const string TraceId = "0af7651916cd43dd8448eb211c80319c";

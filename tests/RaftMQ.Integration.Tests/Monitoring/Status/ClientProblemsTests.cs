@@ -96,7 +96,6 @@ public sealed class ClientProblemsTests : IAsyncLifetime
     }
 
     [Theory]
-    [Extended]
     [InlineData(25, 25, 1)]
     [InlineData(130, 0, 0)]
     public async Task Connections_that_only_grow_warn_but_a_large_pool_does_not(int atFirst, int eachMinute, int problems)

@@ -96,7 +96,7 @@ public sealed class GroupAndStreamStatusTests : IAsyncLifetime
         ]);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Only_a_large_growing_stream_needs_retention()
     {
         await FillAsync("finished", Unlimited, 10_000);

@@ -64,7 +64,7 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
     public void Every_release_has_its_data_here(string file) =>
         ((string[])[First, "0.2.0", "0.3.0", "0.4.0"]).ShouldBeSubsetOf(Releases.With(file));
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Versions))]
     public async Task The_folder_of_a_release_is_inspected_and_recovered(string version)
     {
@@ -108,11 +108,11 @@ public sealed class ReleasedFormatTests : IAsyncDisposable
             .ShouldStartWith("published - 127.0.0.1, delivered quorum 127.0.0.1");
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(Versions))]
     public Task The_backup_of_a_release_is_restored(string version) => RestoreAsync(version, "plain.backup");
 
-    [SlowTheory]
+    [Theory, Slow]
     [MemberData(nameof(VersionsWithEncryption))]
     public async Task The_encrypted_backup_of_a_release_is_restored(string version)
     {

@@ -12,7 +12,7 @@ public sealed class FileModeTests : NodeProcessTestBase
     private const UnixFileMode OfFiles = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode OfFolders = OfFiles | UnixFileMode.UserExecute;
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Every_file_and_folder_is_for_its_owner_only_even_with_umask_000()
     {
         ConfigurationFile classroom = FileOf($$"""{"addresses":[{"ip":"http://127.0.0.1/","port":{{ClientPort}}}]}""");
@@ -38,7 +38,7 @@ public sealed class FileModeTests : NodeProcessTestBase
         Directory.GetDirectories(root, "raftmq-classroom-*").ShouldHaveSingleItem();
     }
 
-    [SlowTheory(Tier.Full)]
+    [Theory, Slow(Tier.Full)]
     [InlineData(OfFolders, false)]
     [InlineData(OfFolders | UnixFileMode.GroupRead, true)]
     [InlineData(OfFolders | UnixFileMode.OtherExecute, true)]

@@ -5,7 +5,7 @@ namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 public sealed class FileSizeLimitTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_that_may_not_write_a_file_says_why_and_ends_as_after_a_failed_disk()
     {
         using var root = new FakeRoot();

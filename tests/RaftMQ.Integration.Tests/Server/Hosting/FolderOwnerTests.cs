@@ -9,7 +9,7 @@ namespace RaftMQ.Integration.Tests.Server.Hosting;
 [UnsupportedOSPlatform("windows")]
 public sealed class FolderOwnerTests : NodeProcessTestBase
 {
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("lock")]
     [InlineData("identity")]
     public async Task A_file_without_permission_is_reported_with_the_command_that_fixes_it(string name)
@@ -27,7 +27,7 @@ public sealed class FolderOwnerTests : NodeProcessTestBase
         said.TrimEnd().Split('\n')[^1].ShouldEndWith($"chown -R {Environment.UserName} {folder}");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_folder_that_cannot_be_created_is_reported_with_the_command_that_creates_it()
     {
         ConfigurationFile file = ServeFile();
@@ -42,7 +42,7 @@ public sealed class FolderOwnerTests : NodeProcessTestBase
             .ShouldEndWith($"install -d -o {Environment.UserName} -m 700 {Path.Combine(file.Folder, "data")}");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_restore_into_a_folder_without_permission_is_refused()
     {
         ConfigurationFile backup = FileOf("");

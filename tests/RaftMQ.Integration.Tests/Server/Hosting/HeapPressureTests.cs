@@ -3,7 +3,6 @@ using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Server.Hosting;
 
-[Extended]
 public sealed class HeapPressureTests
 {
     private static readonly string Messages =

@@ -12,7 +12,7 @@ namespace RaftMQ.Integration.Tests.Server.Hosting;
 /// <summary>One real node in a separate process: its start, its data and its end.</summary>
 public sealed class NodeLifecycleTests : NodeProcessTestBase
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_single_node_keeps_its_messages_after_a_regular_stop()
     {
         ConfigurationFile file = ServeFile();
@@ -31,7 +31,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         reference.StatusCode.ShouldBe(System.Net.HttpStatusCode.NotFound, "only raftmq dev has this page");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_waits_while_another_process_uses_its_folder()
     {
         ConfigurationFile file = ServeFile();
@@ -51,7 +51,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
     }
 
     /// <summary>A lease on a file makes another process wait in <c>open</c>, like a disk that hangs. See fcntl(2).</summary>
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_stop_ends_a_node_whose_first_read_of_its_folder_hangs()
     {
         const int SetSignal = 10;
@@ -76,7 +76,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         static extern int Control(SafeFileHandle file, int command, int argument);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_folder_of_another_cluster_is_refused_and_both_clusters_are_named()
     {
         ConfigurationFile file = ServeFile();
@@ -96,7 +96,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         named.ShouldAllBe(name => error.Contains(name), error);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_supervised_node_ignores_interrupts_and_ends_with_its_supervisor()
     {
         Process node = Start("serve", "--config", ServeFile().Path, "--supervised");
@@ -110,7 +110,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(0);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_ends_when_nobody_reads_its_output()
     {
         // Standard error is a pipe that is already full.
@@ -121,7 +121,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
     }
 
     /// <summary>Without the library, logins would only be slower, and no other test would notice that.</summary>
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_hashes_a_chosen_password_with_libsodium()
     {
         Process node = Start("serve", "--config", ServeFile().Path);
@@ -133,7 +133,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         (await File.ReadAllTextAsync($"/proc/{node.Id}/maps", Cancelled)).ShouldContain("libsodium");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_crashing_node_ends_when_nobody_reads_its_output()
     {
         ConfigurationFile file = ServeFile();
@@ -151,7 +151,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(1);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task Only_the_owner_can_read_the_files_of_a_node()
     {
         ConfigurationFile file = ServeFile();
@@ -170,7 +170,7 @@ public sealed class NodeLifecycleTests : NodeProcessTestBase
         written.ShouldAllBe(path => OperatingSystem.IsWindows() || File.GetUnixFileMode(path) == OwnerOnly);
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_classroom_node_keeps_its_state_after_a_kill_and_deletes_it_at_a_regular_stop()
     {
         ConfigurationFile file = FileOf($$"""{"addresses":[{"ip":"http://127.0.0.1/","port":{{ClientPort}}}]}""");

@@ -8,7 +8,7 @@ namespace RaftMQ.Integration.Tests.Server.Hosting;
 /// <summary>How a node reacts to signals from users, shells and service managers.</summary>
 public sealed class NodeSignalTests : NodeProcessTestBase
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_hangup_signal_is_ignored_and_logged()
     {
         Process node = Start("serve", "--config", ServeFile().Path);
@@ -22,7 +22,7 @@ public sealed class NodeSignalTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(0);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("QUIT")]
     [InlineData("USR1")]
     public async Task Every_other_terminating_signal_stops_the_node_regularly(string signal)
@@ -36,7 +36,7 @@ public sealed class NodeSignalTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(0);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_whose_terminal_is_closed_stops()
     {
         Assert.SkipUnless(
@@ -53,7 +53,7 @@ public sealed class NodeSignalTests : NodeProcessTestBase
         await node.WaitForExitAsync(Cancelled).WaitAsync(TimeSpan.FromSeconds(60), Cancelled);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_in_the_background_ignores_interrupts()
     {
         // A shell without job control starts background commands with SIGINT ignored (POSIX, "Asynchronous Lists").

@@ -20,7 +20,7 @@ public sealed partial class NodeStartupTests
          "bindings": [{"source": "amq.fanout", "destination": "jobs"}]}
         """;
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_start_imports_only_what_has_changed_in_the_file()
     {
         await ImportAndChangeAsync();
@@ -40,7 +40,7 @@ public sealed partial class NodeStartupTests
         await node.Log.UntilLine("Warning", "amq.direct", "jobs");
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("^jobs$", "{}", true)]
     [InlineData("^other$", "{}", false)]
     [InlineData("^other$", """{"expiresUnusedMs": 600000}""", true)]
@@ -60,7 +60,7 @@ public sealed partial class NodeStartupTests
         (await HasAsync(node, "bindings/%2F/e/amq.fanout/q/jobs/~")).ShouldBe(returns);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task An_expired_queue_returns_also_after_its_policy_was_deleted()
     {
         const string Policies = """ "policies": [{"name": "tidy", "pattern": "^jobs$", "definition": {"expires": 500} }], """;
@@ -76,7 +76,7 @@ public sealed partial class NodeStartupTests
         (await HasAsync(node, "queues/%2F/jobs")).ShouldBeTrue();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task What_a_start_creates_again_gets_its_unchanged_permissions_and_bindings()
     {
         await ImportAndChangeAsync();
@@ -88,7 +88,7 @@ public sealed partial class NodeStartupTests
         (await HasAsync(node, "bindings/%2F/e/amq.fanout/q/jobs/~")).ShouldBeTrue();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_definition_that_changes_back_is_imported_again()
     {
         foreach (string password in (string[])["leaked", "other", "leaked"])
@@ -101,7 +101,7 @@ public sealed partial class NodeStartupTests
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_key_asks_for_all_definitions_at_each_start()
     {
         await ImportAndChangeAsync();
@@ -112,7 +112,7 @@ public sealed partial class NodeStartupTests
         (await node.SendAsync(HttpMethod.Get, "/api/whoami", "app:leaked")).ShouldBe(HttpStatusCode.OK);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_restored_backup_knows_what_was_imported()
     {
         _root.Write("d.json", Shop);
@@ -133,7 +133,7 @@ public sealed partial class NodeStartupTests
         await ShouldKeepChangesAsync(node);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Neither_a_new_disk_nor_an_old_file_nor_a_later_node_undoes_a_change()
     {
         string[] members = [.. Enumerable.Range(1, 3).Select(MemberOf)];
@@ -169,7 +169,7 @@ public sealed partial class NodeStartupTests
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task An_older_cluster_gets_only_missing_topology_until_its_upgrade_is_recorded()
     {
         await ImportAndChangeAsOlderReleaseAsync(Shop);
@@ -189,7 +189,7 @@ public sealed partial class NodeStartupTests
         (await later.SendAsync(HttpMethod.Get, "/api/nodes", "app:changed")).ShouldBe(HttpStatusCode.OK, "the new tag");
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("true")]
     [InlineData("false")]
     public async Task An_upgraded_cluster_protects_the_virtual_hosts_of_its_file(string skipsUnchanged)
@@ -204,7 +204,7 @@ public sealed partial class NodeStartupTests
         (await node.SendAsync(HttpMethod.Delete, "/api/vhosts/safe", Boss)).ShouldBe(HttpStatusCode.PreconditionFailed);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("{\"users\"", "{\"owner\": \"shop\", \"users\"", true)]
     [InlineData("\"source\"", "\"owner\": \"shop\", \"source\"", true)]
     [InlineData("\"auto_delete\"", "\"owner\": \"shop\", \"auto_delete\"", true)]
@@ -225,7 +225,7 @@ public sealed partial class NodeStartupTests
         (await HasAsync(node, "queues/%2F/short")).ShouldBe(isImported);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_file_that_no_setting_names_gives_a_new_cluster_its_queues_but_never_users()
     {
         _root.Write("etc/rabbitmq/definitions.json", """{"queues": [{"vhost": "/", "name": "found", "durable": true}]}""");
@@ -254,7 +254,7 @@ public sealed partial class NodeStartupTests
         (await used.SendAsync(HttpMethod.Get, "/api/whoami", Boss)).ShouldBe(HttpStatusCode.Unauthorized);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_file_that_is_named_only_after_an_upgrade_undoes_no_change()
     {
         await ImportAndChangeAsOlderReleaseAsync(Shop);

@@ -5,7 +5,7 @@ namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 public sealed partial class NodeStartupTests
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_start_of_an_upgrade_names_a_permission_whose_meaning_changes()
     {
         const string Permission = """{"configure": "^a", "write": ".*", "read": "^(?!t[[:digit:]])"}""";

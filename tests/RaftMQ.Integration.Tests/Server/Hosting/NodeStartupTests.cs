@@ -29,7 +29,7 @@ public sealed partial class NodeStartupTests : IDisposable
 
     public void Dispose() => _root.Dispose();
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_deleted_guest_does_not_come_back_and_later_variables_are_not_applied()
     {
         await using (RunningNode first = await StartAsync())
@@ -46,7 +46,7 @@ public sealed partial class NodeStartupTests : IDisposable
         (await second.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.Unauthorized);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("", HttpStatusCode.OK)]
     [InlineData(""", {"name": "shop", "password": "s", "tags": ""}""", HttpStatusCode.Unauthorized)]
     public async Task The_image_opens_the_guest_of_the_definitions_only_if_they_have_no_other_user_also_without_their_mount(
@@ -67,7 +67,7 @@ public sealed partial class NodeStartupTests : IDisposable
         }
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_client_that_comes_early_finds_the_user_and_the_last_queue_of_the_definitions()
     {
         IEnumerable<string> queues = Enumerable.Range(1, 1_000).Select(i => $$"""{"vhost":"/","name":"q{{i}}","durable":true}""");
@@ -86,7 +86,7 @@ public sealed partial class NodeStartupTests : IDisposable
         (await node.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.Unauthorized);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_node_is_not_ready_before_its_definitions_are_imported()
     {
         IEnumerable<string> users = Enumerable.Range(1, 100).Select(i => $$"""{"name":"u{{i}}","password":"password"}""");
@@ -114,7 +114,7 @@ public sealed partial class NodeStartupTests : IDisposable
         node.Log.Lines.ShouldNotContain(line => line.Contains(Complete));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_client_that_has_reached_a_limit_cannot_keep_the_node_from_starting()
     {
         await using (RunningNode first = await StartAsync())
@@ -131,7 +131,7 @@ public sealed partial class NodeStartupTests : IDisposable
         await second.Log.UntilLine(Complete);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_client_that_has_deleted_the_queue_of_a_binding_cannot_keep_the_node_from_starting()
     {
         _root.Write("d.json", """
@@ -143,7 +143,7 @@ public sealed partial class NodeStartupTests : IDisposable
         await node.Log.UntilLine(Complete);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Three_nodes_that_start_at_once_create_the_first_user_once()
     {
         string[] members = [.. Enumerable.Range(1, 3).Select(MemberOf)];
@@ -160,7 +160,7 @@ public sealed partial class NodeStartupTests : IDisposable
         (await three.SendAsync(HttpMethod.Put, "/api/queues/v/q", "shop:s", "{}")).ShouldBe(HttpStatusCode.Created);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_first_user_without_its_permission_is_completed_at_the_next_start()
     {
         // This is the state that a node leaves if it is killed between the two steps.
@@ -177,7 +177,7 @@ public sealed partial class NodeStartupTests : IDisposable
         (await second.SendAsync(HttpMethod.Get, "/api/permissions/%2F/ada", "ada:a")).ShouldBe(HttpStatusCode.OK);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task Definitions_replace_a_lost_password_and_keep_the_permissions()
     {
         await using (RunningNode first = await StartAsync("RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_PASS=lost"))
@@ -193,7 +193,7 @@ public sealed partial class NodeStartupTests : IDisposable
         (await second.SendAsync(HttpMethod.Get, "/v1/whoami", "shop:lost")).ShouldBe(HttpStatusCode.Unauthorized);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_consumer_timeout_of_the_file_applies_to_queues_without_their_own()
     {
         _root.Write("etc/rabbitmq/rabbitmq.conf", "consumer_timeout = 1000\nmanagement.path_prefix = /mq");
@@ -220,7 +220,7 @@ public sealed partial class NodeStartupTests : IDisposable
         }
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("", 5)]
     [InlineData("mqtt.allow_anonymous = true", 0)]
     public async Task A_device_without_a_user_name_logs_in_if_the_file_allows_that(string keys, int returnCode)
@@ -239,7 +239,7 @@ public sealed partial class NodeStartupTests : IDisposable
         ((int)reply[3]).ShouldBe(returnCode);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("restore")]
     [InlineData("recover")]
     public async Task A_restored_folder_starts_beside_other_members_only_after_it_has_run_alone(string command)

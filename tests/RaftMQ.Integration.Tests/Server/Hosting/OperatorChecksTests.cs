@@ -9,7 +9,7 @@ namespace RaftMQ.Integration.Tests.Server.Hosting;
 /// <summary>What an operator relies on around the restart of a real node.</summary>
 public sealed class OperatorChecksTests : NodeProcessTestBase
 {
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("\"nodeId\": 1", "\"nodeId\": 1", 0)]
     [InlineData("\"nodeId\": 1", "\"nodeId\": 1, \"nodeid2\": 1", 2)]
     [InlineData(": 1,", ": 2,", 3)]
@@ -35,7 +35,7 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
         (await EndOf(next)).ShouldBe(code);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_check_refuses_a_folder_without_data_only_beside_a_running_node()
     {
         ConfigurationFile file = ServeFile();
@@ -52,7 +52,7 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
         Task<int> CheckAsync() => EndOf(StartProgram("env", mistyped, ProgramPath, "serve", "--check", "--config", file.Path));
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_cluster_version_rises_only_when_the_operator_stops_holding_it_back()
     {
         ConfigurationFile file = ServeFile();
@@ -69,7 +69,7 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
         await Eventually.TrueAsync(async () => await VersionAsync() > 4, () => "the version has not risen");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_node_tells_systemd_that_it_has_started()
     {
         ConfigurationFile file = ServeFile();
@@ -92,7 +92,7 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
         await Put("/topic", """{"topic":"orders"}""");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task The_time_of_the_last_backup_is_a_metric_that_survives_a_restart()
     {
         const string Metric = "\nraftmq_last_backup_timestamp_seconds";
@@ -111,7 +111,7 @@ public sealed class OperatorChecksTests : NodeProcessTestBase
         (await Client.GetStringAsync("/metrics", Cancelled)).ShouldContain(Metric);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task After_the_command_compact_no_file_has_a_permanently_deleted_message()
     {
         ConfigurationFile file = ServeFile();

@@ -16,7 +16,7 @@ public sealed class SingleNodeGrowthTests : IDisposable
         _root.Dispose();
     }
 
-    [SlowFact(Tier.Full)]
+    [Fact, Slow(Tier.Full)]
     public async Task A_node_without_a_file_moves_and_grows_into_a_cluster_that_survives_it()
     {
         IPEndPoint[] client = [.. Enumerable.Range(0, 4).Select(_ => FreePorts.TakeAddress())];

@@ -8,7 +8,7 @@ namespace RaftMQ.Integration.Tests.Server.Hosting;
 /// <summary>A node whose addresses or certificates cannot be used when it starts, for example after a reboot.</summary>
 public sealed class StartRetryTests : NodeProcessTestBase
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_waits_for_a_client_port_in_use()
     {
         using var other = new TcpListener(IPAddress.Loopback, ClientPort);
@@ -23,7 +23,7 @@ public sealed class StartRetryTests : NodeProcessTestBase
         await UntilLeader();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_waits_for_a_peer_port_used_by_an_outgoing_connection()
     {
         using var far = new TcpListener(IPAddress.Loopback, 0);
@@ -49,7 +49,7 @@ public sealed class StartRetryTests : NodeProcessTestBase
         await UntilLeader();
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_node_waits_for_a_clock_that_is_behind_its_certificate_until_it_is_stopped()
     {
         ConfigurationFile file = ServeFile();
@@ -64,7 +64,7 @@ public sealed class StartRetryTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(0);
     }
 
-    [SlowTheory]
+    [Theory, Slow]
     [InlineData("192.0.2.1")]
     [InlineData("unknown.invalid")]
     public async Task A_node_waits_for_an_address_that_the_machine_does_not_have_yet(string host)

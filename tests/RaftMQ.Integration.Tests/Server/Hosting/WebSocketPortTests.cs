@@ -13,7 +13,6 @@ using RaftMQ.Server.Hosting;
 namespace RaftMQ.Integration.Tests.Server.Hosting;
 
 /// <summary>A WebSocket as a connection. The test has the role of the protocol.</summary>
-[Extended]
 public sealed class WebSocketPortTests : IAsyncLifetime
 {
     private readonly TaskCompletionSource<ConnectionContext> _accepted = new(TaskCreationOptions.RunContinuationsAsynchronously);

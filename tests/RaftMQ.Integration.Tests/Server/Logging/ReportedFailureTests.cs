@@ -6,7 +6,7 @@ namespace RaftMQ.Integration.Tests.Server.Logging;
 /// <summary>What a node writes about failures on other threads.</summary>
 public sealed class ReportedFailureTests : NodeProcessTestBase
 {
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_failed_export_is_logged_without_the_address_of_the_collector_and_the_node_stops_in_order()
     {
         Process node = StartProgram(
@@ -19,7 +19,7 @@ public sealed class ReportedFailureTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(0);
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task An_unhandled_exception_is_reported_as_an_internal_error()
     {
         ConfigurationFile file = ServeFile();

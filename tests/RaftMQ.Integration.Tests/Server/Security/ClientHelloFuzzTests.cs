@@ -25,7 +25,7 @@ public sealed class ClientHelloFuzzTests : NodeProcessTestBase
 
     private int[] Ports => [ClientPort, _amqpPort, PeerPort];
 
-    [SlowFact]
+    [Fact, Slow]
     public Task Each_connection_is_closed_and_the_node_continues() => SendAsync(inputs: 300, seed: 1);
 
     [Fact(Explicit = true)]

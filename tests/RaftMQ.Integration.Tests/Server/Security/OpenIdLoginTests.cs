@@ -129,7 +129,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Theory]
-    [Extended]
     [InlineData(true, 200)]
     [InlineData(false, 401)]
     public async Task A_program_without_the_claim_for_people_logs_in_only_if_a_group_chooses_its_user(bool hasGroups, int status)
@@ -140,7 +139,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task A_token_with_many_groups_logs_in_over_AMQP_and_omitted_groups_are_explained()
     {
         await StartAsync(Groups);
@@ -153,7 +151,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task A_new_key_with_a_known_id_works_at_once()
     {
         await StartAsync();
@@ -197,7 +194,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task The_first_listed_group_of_a_token_chooses_the_user_and_the_name_does_not()
     {
         await StartAsync(Groups);
@@ -220,7 +216,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task The_audit_log_and_the_list_of_connections_name_the_person()
     {
         await StartAsync(Groups);
@@ -235,7 +230,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task Persons_of_one_user_share_neither_idempotency_keys_nor_connections()
     {
         await StartAsync(Groups);
@@ -254,7 +248,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task Keys_rotate_while_a_client_publishes()
     {
         await StartAsync();
@@ -275,7 +268,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task Unknown_keys_cause_at_most_one_request_to_the_provider_in_a_second()
     {
         await StartAsync();
@@ -294,7 +286,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Theory]
-    [Extended]
     [InlineData("is down")]
     [InlineData("sends an error as its keys")]
     [InlineData("names another issuer")]
@@ -312,7 +303,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Theory]
-    [Extended]
     [InlineData("""{"keys":[]}""")]
     [InlineData("""{"keys":null}""")]
     [InlineData("""{"keys":[null,{"kty":"RSA","n":1}]}""")]
@@ -335,7 +325,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task Only_access_tokens_without_critical_extensions_log_in()
     {
         await StartAsync();
@@ -364,7 +353,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task Other_claims_can_name_the_person_and_the_groups()
     {
         await StartAsync(Groups, change: settings => settings with { UserClaim = "groups", GroupClaim = "sub" });
@@ -374,7 +362,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Fact]
-    [Extended]
     public async Task A_node_without_keys_is_unavailable_for_tokens_and_counts_no_failed_login()
     {
         _isDown = true;
@@ -389,7 +376,6 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     }
 
     [Theory]
-    [Extended]
     [InlineData("console")]
     [InlineData(null)]
     public async Task Only_a_console_with_a_client_id_learns_of_the_provider_and_may_connect_to_it(string? clientId)

@@ -12,7 +12,6 @@ using RaftMQ.Server.Security;
 namespace RaftMQ.Integration.Tests.Server.Security;
 
 /// <summary>A TLS folder is checked at the start, and may be replaced afterwards.</summary>
-[Extended]
 public sealed class TlsFolderTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("raftmq-test-").FullName;

@@ -174,7 +174,7 @@ public sealed class ClusterStatisticsTests : IAsyncLifetime
             .Json.Show("error").ShouldBe("outcome_unknown");
     }
 
-    [SlowFact]
+    [Fact, Slow]
     public async Task A_list_that_needs_several_peer_messages_has_each_consumer_once()
     {
         Dictionary<string, object?> large = new() { ["note"] = new string('n', 1_000) };

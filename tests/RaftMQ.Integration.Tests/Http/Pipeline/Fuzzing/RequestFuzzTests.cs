@@ -53,7 +53,7 @@ public sealed partial class RequestFuzzTests
     private string _receipt = "";
     private long _maxAllocated;
 
-    [SlowFact]
+    [Fact, Slow]
     public Task No_request_causes_an_internal_error() => SendAsync(inputs: 4_000, seed: 1);
 
     [Fact(Explicit = true)]

@@ -2,7 +2,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Integration.Tests.Http.Course;
+namespace RaftMQ.Smoke.Tests;
 
 /// <summary>Each response that the assignment specifies, with its exact status and body.</summary>
 public sealed class CourseContractTests
