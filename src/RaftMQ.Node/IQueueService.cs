@@ -22,9 +22,9 @@ public interface IQueueService
     /// <summary>
     /// Waits for space in the <see cref="RequestWindow"/>, for a list of publishes that prefers backpressure to a refusal.
     /// </summary>
-    /// <returns>The <see cref="QueueRequest.Reservation"/>. Dispose it once, when the list's result is taken. So the window also
-    /// bounds the results that wait for a slow publisher.</returns>
-    ValueTask<IDisposable> ReserveAsync(QueueRequest list, CancellationToken cancellation);
+    /// <returns>The <see cref="PublishListRequest.Reservation"/>. Dispose it once, when the list's result is taken. So the window
+    /// also bounds the results that wait for a slow publisher.</returns>
+    ValueTask<IDisposable> ReserveAsync(PublishListRequest list, CancellationToken cancellation);
 
     /// <summary>
     /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. A request without a

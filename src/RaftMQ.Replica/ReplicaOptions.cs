@@ -128,7 +128,7 @@ public sealed record ReplicaOptions
 
     /// <summary>
     /// How long an acknowledgement waits for another request, so that both share one log entry and one sync. See
-    /// <see cref="Requests.QueueRequest.MayLinger"/>.
+    /// <see cref="Requests.SettleRequest.MayLinger"/>.
     /// </summary>
     public int LingerMilliseconds { get; init; } = 20;
 

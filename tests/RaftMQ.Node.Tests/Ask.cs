@@ -20,7 +20,7 @@ internal static class Ask
     public static QueueRequest Publish(string queue, ReadOnlyMemory<byte> body) =>
         QueueRequest.Of(new Publish(MessageContent.For(QueueName.Of(queue), body)) { MustRoute = true });
 
-    public static QueueRequest Receive(string queue, string key = "") =>
+    public static ReceiveRequest Receive(string queue, string key = "") =>
         QueueRequest.Of(new Receive(QueueName.Of(queue), 1, LeaseMs), Encoding.UTF8.GetBytes(key));
 
     /// <summary>Receives and accepts a message, and returns its body.</summary>

@@ -35,7 +35,7 @@ public sealed class RequestWindowTests
     public void A_connection_with_nothing_in_flight_overtakes_with_one_small_list_at_a_time()
     {
         Fill(virtualHost: 0);
-        QueueRequest small = ListOf(0, new object(), 10);
+        PublishListRequest small = ListOf(0, new object(), 10);
         Enters(small).ShouldBeTrue();
         Task second = Enter(small);
         second.IsCompleted.ShouldBeFalse();
@@ -78,11 +78,11 @@ public sealed class RequestWindowTests
     [Fact]
     public void A_cancelled_list_takes_no_space_and_lets_the_next_one_enter()
     {
-        QueueRequest first = ListOf(0, new object(), 300_000);
+        PublishListRequest first = ListOf(0, new object(), 300_000);
         Enters(first).ShouldBeTrue();
         using var gone = new CancellationTokenSource();
         Task large = _window.EnterAsync(ListOf(0, new object(), 300_000), gone.Token).AsTask();
-        QueueRequest next = ListOf(0, new object(), 20_000);
+        PublishListRequest next = ListOf(0, new object(), 20_000);
         Task behind = Enter(next);
         behind.IsCompleted.ShouldBeFalse();
 
@@ -98,7 +98,7 @@ public sealed class RequestWindowTests
     [Fact]
     public void A_cancelled_list_does_not_keep_other_connections_from_pipelining()
     {
-        QueueRequest first = ListOf(0, new object(), 300_000);
+        PublishListRequest first = ListOf(0, new object(), 300_000);
         Enters(first).ShouldBeTrue();
         using var gone = new CancellationTokenSource();
         Task large = _window.EnterAsync(ListOf(0, new object(), 300_000), gone.Token).AsTask();
@@ -117,7 +117,7 @@ public sealed class RequestWindowTests
     {
         var random = new Random(seed);
         int[] sizes = [10, 5_000, 30_000, 2 * MaxBytes];
-        QueueRequest[] lists = [.. Enumerable.Range(0, 20).Select(i => ListOf((uint)(i % 5), new object(), sizes[i % 4]))];
+        PublishListRequest[] lists = [.. Enumerable.Range(0, 20).Select(i => ListOf((uint)(i % 5), new object(), sizes[i % 4]))];
         Queue<Task>[] pending = [.. lists.Select(list => new Queue<Task>(Enumerable.Range(0, 3).Select(_ => Enter(list))))];
         int[] done = new int[lists.Length];
 
@@ -138,7 +138,7 @@ public sealed class RequestWindowTests
         done.Min().ShouldBeGreaterThan(10, string.Join(' ', done));
     }
 
-    private static QueueRequest ListOf(uint virtualHost, object connection, int bodyBytes, int messages = 1)
+    private static PublishListRequest ListOf(uint virtualHost, object connection, int bodyBytes, int messages = 1)
     {
         var list = new RequestList();
         for (int i = 0; i < messages; i++)
@@ -153,7 +153,7 @@ public sealed class RequestWindowTests
     private void Fill(uint virtualHost) =>
         Enumerable.Range(0, 100).Count(_ => Enters(ListOf(virtualHost, new object(), 10_000))).ShouldBeInRange(1, 50);
 
-    private Task Enter(QueueRequest list) => _window.EnterAsync(list, CancellationToken.None).AsTask();
+    private Task Enter(PublishListRequest list) => _window.EnterAsync(list, CancellationToken.None).AsTask();
 
-    private bool Enters(QueueRequest list) => Enter(list).IsCompleted;
+    private bool Enters(PublishListRequest list) => Enter(list).IsCompleted;
 }

@@ -15,15 +15,23 @@ internal static class Ask
     public static QueueRequest Create(string queue, string key = "") =>
         QueueRequest.Of(new DeclareQueue(QueueName.Of(queue), QueueSettings.Default) { MustBeNew = true }, Bytes(key));
 
-    public static QueueRequest Publish(string queue, ReadOnlySpan<byte> body, string key = "") =>
-        QueueRequest.Of(
+    public static ChangeRequest Publish(string queue, ReadOnlySpan<byte> body, string key = "") =>
+        (ChangeRequest)QueueRequest.Of(
             new Publish(MessageContent.For(QueueName.Of(queue), body.ToArray())) { MustRoute = true }, Bytes(key));
 
-    public static QueueRequest Pop(string queue, string key = "") =>
+    /// <summary>A list of one publish, as the protocols make it.</summary>
+    public static PublishListRequest ListOf(in Publish publish)
+    {
+        var list = new RequestList();
+        list.Add(publish);
+        return QueueRequest.Of(list);
+    }
+
+    public static ReceiveRequest Pop(string queue, string key = "") =>
         QueueRequest.Of(new Receive(QueueName.Of(queue), 1, 60_000) { RemoveAtDeadline = true }, Bytes(key));
 
     /// <summary>Removes messages permanently, as the course API does after a pop.</summary>
-    public static QueueRequest Accept(IReadOnlyList<Delivery> popped) => QueueRequest.Of(new Settle(
+    public static SettleRequest Accept(IReadOnlyList<Delivery> popped) => QueueRequest.Of(new Settle(
         popped[0].Queue,
         SettleOutcome.Accept,
         ReceiptList.Of([.. popped.Select(delivery => new Receipt(delivery.Position, delivery.Message.DeliveryCount))])));

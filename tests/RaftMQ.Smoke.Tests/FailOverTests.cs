@@ -90,7 +90,7 @@ public sealed class FailOverTests : IAsyncLifetime
     [Fact]
     public async Task Messages_of_the_HTTP_API_survive_the_leader()
     {
-        await _broker.Client.DeclareQueueAsync("orders");
+        await _broker.Client.CreateQueueAsync("orders");
         foreach (string order in Orders)
         {
             await _broker.Client.PublishAsync("orders", order);
@@ -143,6 +143,7 @@ public sealed class FailOverTests : IAsyncLifetime
     {
         EmbeddedNode killed = _broker.Leader;
         await killed.KillAsync();
+        await _broker.WaitUntilIdleAsync();
         _broker.Leader.ShouldNotBe(killed);
         return _broker.Leader;
     }

@@ -176,8 +176,9 @@ public sealed class Settlements
             int lingering = (_lingering.Done.IsCompleted ? 0 : _lingering.Count) + pending.Receipts.Count;
             bool removes = pending.Outcome is SettleOutcome.Accept or SettleOutcome.Skip;
             bool mayLinger = removes && lingering <= maxLingering;
+            var request = (SettleRequest)_session.Encode(settle);
             Task done = _session.SubmitWithRetryAsync(
-                _session.Encode(settle) with { MayLinger = mayLinger || isFollowed, IsBestEffort = pending.IsBestEffort },
+                request with { MayLinger = mayLinger || isFollowed, IsBestEffort = pending.IsBestEffort },
                 endsConsumer: pending.Outcome == SettleOutcome.Close);
             _lingering = (mayLinger ? lingering : 0, done);
             Returned = removes ? Returned : done;

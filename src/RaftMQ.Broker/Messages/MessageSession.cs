@@ -41,7 +41,7 @@ public sealed class MessageSession(BrokerSession session)
         var published = new PublishResult[messages.Count];
         for (int list = 0, next = 0; list < lists.Count; list++)
         {
-            for (int i = 0; i < lists[list].Request.ListCount; i++, next++)
+            for (int i = 0; i < lists[list].Request.Count; i++, next++)
             {
                 OperationResult result = results[list].OfPublish(i);
                 Problem? problem = result.IsComplete ? null : session.ProblemOf(result, OfTarget(messages[next]));
@@ -57,7 +57,7 @@ public sealed class MessageSession(BrokerSession session)
     {
         for (int list = 0; list < lists.Count; list++)
         {
-            for (int i = 0; i < lists[list].Request.ListCount; i++)
+            for (int i = 0; i < lists[list].Request.Count; i++)
             {
                 if (!results[list].OfPublish(i).Reply.LacksSpace)
                 {
@@ -289,7 +289,7 @@ public sealed class MessageSession(BrokerSession session)
         {
             // The id of a new consumer is in use only after the ids have wrapped around. A retry soon finds a free id.
             Receive receive = session.ToReceive(queue, options, hasKey: key is not null) with { MaxBytes = MaxReceivedBytes };
-            QueueRequest request = session.Encode(receive, session.StoredKeyOf(key)) with
+            ReceiveRequest request = (ReceiveRequest)session.Encode(receive, session.StoredKeyOf(key)) with
             {
                 BodyReservation = memory?.ForPayloads,
             };

@@ -65,7 +65,7 @@ internal sealed class PreviewNode(BrokerSession real) : IQueueService, IAsyncDis
         Func<QueueEngine, Delivery[]> find, Reservation memory, ReadConsistency consistency, CancellationToken cancellation) =>
         _scratch is null ? real.Node.ReadMessagesAsync(find, memory, consistency, cancellation) : throw NoPreview();
 
-    public ValueTask<IDisposable> ReserveAsync(QueueRequest list, CancellationToken cancellation) => throw NoPreview();
+    public ValueTask<IDisposable> ReserveAsync(PublishListRequest list, CancellationToken cancellation) => throw NoPreview();
 
     public string BeginReplies(Utf8Text name, ReplyTarget target) => throw NoPreview();
 

@@ -5,7 +5,8 @@ namespace RaftMQ.Broker.Publishing;
 /// at once, with the fence of those publishes, so that both can share a log entry. If that fence is broken, each settlement waits
 /// for the results of the publishes before it. A settlement that follows a lost publish returns its message to the queue instead.
 /// </summary>
-internal sealed class FencedSettlements(ConnectedSession session, Publisher publisher, Settlements settlements) : IDisposable
+internal sealed class FencedSettlements(ConnectedSession session, PublishChannel channel, Settlements settlements)
+    : IDisposable
 {
     /// <summary>The memory of a settlement in a list that grows by doubling.</summary>
     private const int SettlementBytes = 112;
@@ -31,7 +32,8 @@ internal sealed class FencedSettlements(ConnectedSession session, Publisher publ
 
     public void Add(in DeliveryReceipt receipt, SettleOutcome outcome, SettleDetails? details)
     {
-        if (_pipeline.IsIdle && _collected is null && Sent.IsCompleted && !publisher.HasEndedWithin(_pipeline.Position))
+        bool isFirst = _pipeline.IsIdle && _collected is null && Sent.IsCompleted;
+        if (isFirst && !_pipeline.HasEndedWithin(channel, _pipeline.Position))
         {
             settlements.Add(receipt, outcome, details: details);
         }
@@ -73,7 +75,7 @@ internal sealed class FencedSettlements(ConnectedSession session, Publisher publ
     private async Task<bool> SendAsync(List<HeldSettlement> batch, bool mayLinger, Task<bool> earlier)
     {
         _memory.Add(BytesOf(batch));
-        LinkedListNode<HeldBatch> held = _pipeline.Held.Add(new HeldBatch(publisher, batch));
+        LinkedListNode<HeldBatch> held = _pipeline.Held.Add(new HeldBatch(channel, batch));
         try
         {
             ConnectionInvariant.Require(batch[^1].After.All >= batch[0].After.All, "settlements are in the order of the frames");
@@ -107,7 +109,7 @@ internal sealed class FencedSettlements(ConnectedSession session, Publisher publ
     {
         _pipeline.RenewFenceIfIdle();
         return !_pipeline.Fence.IsBroken && _pipeline.HasSubmitted(batch[^1].After.All) && session.Node.Status.Leader is not null
-            && !publisher.HasEndedWithin(batch[^1].After) && !batch.Exists(each => each.Receipt.IsOfStream);
+            && !_pipeline.HasEndedWithin(channel, batch[^1].After) && !batch.Exists(each => each.Receipt.IsOfStream);
     }
 
     /// <summary>A part may be executed already. Its receipts are stale now, so repeating them changes nothing.</summary>
@@ -118,13 +120,13 @@ internal sealed class FencedSettlements(ConnectedSession session, Publisher publ
             if (!_pipeline.HasPassed(each.After))
             {
                 settlements.Send();
-                if (!await publisher.WhenPassedAsync(each.After))
+                if (!await _pipeline.WhenPassedAsync(channel, each.After))
                 {
                     return false;
                 }
             }
 
-            SettleOutcome outcome = publisher.HasEndedWithin(each.After) ? SettleOutcome.Close : each.Outcome;
+            SettleOutcome outcome = _pipeline.HasEndedWithin(channel, each.After) ? SettleOutcome.Close : each.Outcome;
             settlements.Add(each.Receipt, outcome, details: each.Details);
         }
 

@@ -15,19 +15,20 @@ internal sealed class HeldSettlements
     public void Remove(LinkedListNode<HeldBatch> batch) => _batches.Remove(batch);
 
     /// <summary>The first acknowledgements that wait for a message after this position, in the order of those messages.</summary>
-    public HeldAccept[] AcceptsAfter(long position)
+    /// <param name="hasEndedWithin">See <see cref="PublishPipeline.HasEndedWithin"/>.</param>
+    public HeldAccept[] AcceptsAfter(long position, Func<PublishChannel, PipelinePosition, bool> hasEndedWithin)
     {
         IEnumerable<HeldAccept> accepts =
             from batch in _batches
             from held in batch.Settlements
             where held is { Outcome: SettleOutcome.Accept, Receipt.IsOfStream: false } && held.After.All > position
-            where !batch.Channel.HasEndedWithin(held.After)
+            where !hasEndedWithin(batch.Channel, held.After)
             select new HeldAccept(held.Receipt, held.After.All - position);
         return [.. accepts.Take(MaxAccepts).OrderBy(accept => accept.Behind)];
     }
 }
 
-internal readonly record struct HeldBatch(Publisher Channel, List<HeldSettlement> Settlements);
+internal readonly record struct HeldBatch(PublishChannel Channel, List<HeldSettlement> Settlements);
 
 /// <param name="After">The last message that the connection has published before this settlement.</param>
 internal readonly record struct HeldSettlement(

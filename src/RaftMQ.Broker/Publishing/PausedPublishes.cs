@@ -28,7 +28,7 @@ internal sealed class PausedPublishes : IDisposable
     public int Count => _messages.Count;
 
     /// <summary>The memory that is counted for the messages of a list, in bytes.</summary>
-    public static long BytesOf(in QueueRequest list) => (long)BytesOfEach(list) * list.ListCount;
+    public static long BytesOf(PublishListRequest list) => (long)BytesOfEach(list) * list.Count;
 
     public void Dispose()
     {
@@ -46,7 +46,7 @@ internal sealed class PausedPublishes : IDisposable
         }
 
         // A list that was never submitted is counted already.
-        _memory.Add(list.IsSubmitted ? (long)bytes * (list.Request.ListCount - skip) : 0);
+        _memory.Add(list.IsSubmitted ? (long)bytes * (list.Request.Count - skip) : 0);
     }
 
     /// <summary>The oldest messages. They stay paused until <see cref="Remove"/> is called.</summary>
@@ -67,5 +67,5 @@ internal sealed class PausedPublishes : IDisposable
         _memory.Release(bytes);
     }
 
-    private static int BytesOfEach(in QueueRequest list) => PlaceBytes + (list.Encoded.Length / list.ListCount);
+    private static int BytesOfEach(PublishListRequest list) => PlaceBytes + (list.Encoded.Length / list.Count);
 }

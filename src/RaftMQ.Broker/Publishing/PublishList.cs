@@ -18,25 +18,25 @@ internal sealed class PublishList(BrokerSession session, RequestClient client)
 
     private RequestList? _encoder = Encoders.Get();
     private byte[]? _key;
-    private QueueRequest _request;
+    private PublishListRequest? _request;
     private ValueTask<OperationResult> _result;
 
     /// <summary>Keeps the order of a pipeline; null for a client that waits for each result.</summary>
     public PublishFence? Fence { get; init; }
 
     /// <summary>The size of the encoded messages.</summary>
-    public int Bytes => _encoder?.Bytes ?? _request.Encoded.Length;
+    public int Bytes => _encoder?.Bytes ?? Request.Encoded.Length;
 
     /// <summary>Whether the list has one message that is too large to share a list.</summary>
     public bool IsOversized => Bytes > MaxBytes;
 
     public bool WantsEachResult { get; init; }
 
-    /// <inheritdoc cref="QueueRequest.IsBestEffort"/>
+    /// <inheritdoc cref="PublishListRequest.IsBestEffort"/>
     public bool IsBestEffort { get; set; }
 
     /// <summary>Reading the request closes the list: it takes no more messages afterwards.</summary>
-    public ref readonly QueueRequest Request => ref Close();
+    public PublishListRequest Request => Close();
 
     public bool IsSubmitted { get; private set; }
 
@@ -67,7 +67,7 @@ internal sealed class PublishList(BrokerSession session, RequestClient client)
     public async ValueTask SendAsync(CancellationToken stopWaiting, CancellationToken cancellation)
     {
         IDisposable reservation = await session.Node.ReserveAsync(Request, stopWaiting);
-        _request = _request with { Reservation = reservation };
+        _request = Request with { Reservation = reservation };
 #pragma warning disable CA2012 // TakeResultAsync awaits the result once. A Task would cost an allocation and a work item.
         (_result, IsSubmitted) = (session.SubmitAsync(_request, cancellation), true);
 #pragma warning restore CA2012
@@ -82,11 +82,11 @@ internal sealed class PublishList(BrokerSession session, RequestClient client)
         }
         finally
         {
-            _request.Reservation!.Dispose();
+            Request.Reservation!.Dispose();
         }
     }
 
-    private ref readonly QueueRequest Close()
+    private PublishListRequest Close()
     {
         if (_encoder is { } encoder)
         {
@@ -101,6 +101,6 @@ internal sealed class PublishList(BrokerSession session, RequestClient client)
             Encoders.Return(encoder);
         }
 
-        return ref _request;
+        return _request!;
     }
 }

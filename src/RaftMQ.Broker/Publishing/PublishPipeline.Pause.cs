@@ -90,10 +90,8 @@ internal sealed partial class PublishPipeline
     {
         bool isWorker = Inputs > 0;
         int wanted = _reporter.CountWanted(Math.Min(paused.Count, isWorker ? RetryPace.MaxOfWorker : 1));
-        var check = new SpaceCheck(_session, paused.Sizes(wanted), Held.AcceptsAfter(_reporter.Reported), isWorker)
-        {
-            MaxUnpaid = MaxUnpaid,
-        };
+        HeldAccept[] accepts = Held.AcceptsAfter(_reporter.Reported, HasEndedWithin);
+        var check = new SpaceCheck(_session, paused.Sizes(wanted), accepts, isWorker) { MaxUnpaid = MaxUnpaid };
         return _pause.ReadAsync(check, pace.MaxMessages);
     }
 

@@ -102,7 +102,7 @@ internal sealed partial class PublishPipeline : IDisposable
 
     /// <returns>The position of the message.</returns>
     /// <inheritdoc cref="Publisher.AddAsync" path="/param"/>
-    public long Add(Publisher publisher, in NewMessage message, bool isResent)
+    public long Add(PublishChannel channel, in NewMessage message, bool isResent)
     {
         RenewFenceIfIdle();
 
@@ -117,7 +117,7 @@ internal sealed partial class PublishPipeline : IDisposable
         }
 
         _open.IsBestEffort &= message is { IsBestEffort: true, Key.IsEmpty: true, Id.IsEmpty: true, HasDeliveryTime: false };
-        _reporter.Expect(publisher);
+        _reporter.Expect(channel);
         long position = Position.All + 1;
         Position = new PipelinePosition(position, isResent ? Position.Holding : position);
 
@@ -139,7 +139,7 @@ internal sealed partial class PublishPipeline : IDisposable
         }
 
         _open = null;
-        _closed += list.Request.ListCount;
+        _closed += list.Request.Count;
         _unsent.Enqueue(list);
         _unsentBytes += list.Bytes;
         if (!_isSubmitting)
@@ -156,6 +156,15 @@ internal sealed partial class PublishPipeline : IDisposable
     /// <summary>Whether a settlement at this position may take effect.</summary>
     public bool HasPassed(PipelinePosition position) =>
         HasReported(position.All) || (IsWaitingForSpace && HasReported(position.Holding));
+
+    /// <summary>Whether a message up to the position has closed the channel or the connection, or was dropped.</summary>
+    public bool HasEndedWithin(PublishChannel channel, PipelinePosition position) =>
+        channel.EndedAt <= position.All || LostAt <= position.All;
+
+    /// <summary>Waits until a settlement of the channel at this position may take effect, or never may.</summary>
+    /// <inheritdoc cref="WaitAsync" path="/returns"/>
+    public ValueTask<bool> WhenPassedAsync(PublishChannel channel, PipelinePosition position) =>
+        WaitAsync(() => HasPassed(position) || HasEndedWithin(channel, position), pausesClient: false);
 
     /// <summary>Waits for a condition on this pipeline.</summary>
     /// <param name="pausesClient">Whether frames wait meanwhile. A pause then does not count against the client.</param>
@@ -287,7 +296,7 @@ internal sealed partial class PublishPipeline : IDisposable
             _unsentBytes -= list.Bytes;
             _unsentMemory.Resize(_unsentBytes);
             _pausedMemory.Add(list.IsSubmitted ? 0 : PausedPublishes.BytesOf(list.Request));
-            _submitted += list.Request.ListCount;
+            _submitted += list.Request.Count;
             _sent.Enqueue(list);
             _changed.Pulse();
             _arrived.Pulse();
@@ -347,7 +356,7 @@ internal sealed partial class PublishPipeline : IDisposable
         Shortage? shortage = null;
         int done = result is { } known ? _reporter.Report(list, known, out shortage) : 0;
         ConnectionInvariant.Require(_reporter.Reported <= _submitted, "only submitted messages have results");
-        bool isPaused = done < list.Request.ListCount;
+        bool isPaused = done < list.Request.Count;
         if (isPaused || !_sent.TryPeek(out PublishList? next) || !next.IsSubmitted || !next.HasResult)
         {
             _reporter.Flush();

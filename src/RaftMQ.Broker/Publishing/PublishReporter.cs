@@ -6,10 +6,10 @@ internal sealed class PublishReporter(ConnectedSession session, PublishPause pau
     private const int KeptCapacity = 256;
 
     /// <summary>The channel of each message that has no result yet.</summary>
-    private readonly Queue<Publisher> _expected = new();
+    private readonly Queue<PublishChannel> _expected = new();
 
     /// <summary>The channels that have got results since the last <see cref="Flush"/>.</summary>
-    private readonly List<Publisher> _unflushed = [];
+    private readonly List<PublishChannel> _unflushed = [];
 
     /// <summary>The position of the last message that has its result, or was dropped.</summary>
     public long Reported { get; private set; }
@@ -20,7 +20,7 @@ internal sealed class PublishReporter(ConnectedSession session, PublishPause pau
     /// </summary>
     public long? LostAt { get; private set; }
 
-    public void Expect(Publisher publisher) => _expected.Enqueue(publisher);
+    public void Expect(PublishChannel channel) => _expected.Enqueue(channel);
 
     /// <inheritdoc cref="Report(IEnumerable{Publish}, in OperationResult, bool, out Shortage)"/>
     public int Report(PublishList list, in OperationResult result, out Shortage? shortage)
@@ -28,8 +28,8 @@ internal sealed class PublishReporter(ConnectedSession session, PublishPause pau
         if (result.IsComplete && result.Published.Count == 0)
         {
             shortage = null;
-            OnStored(list.Request.ListCount);
-            return list.Request.ListCount;
+            OnStored(list.Request.Count);
+            return list.Request.Count;
         }
 
         // At least one message was not stored, so decode the list again.
@@ -80,10 +80,10 @@ internal sealed class PublishReporter(ConnectedSession session, PublishPause pau
         int dropped = 0;
         for (; dropped < paused && !IsWanted(_expected.Peek()); dropped++)
         {
-            Publisher publisher = Next();
-            publisher.EndedAt ??= Reported;
+            PublishChannel channel = Next();
+            channel.EndedAt ??= Reported;
             LostAt ??= pause.IsEvicted ? Reported : null;
-            publisher.Listener.OnDropped();
+            channel.Listener.OnDropped();
         }
 
         return dropped;
@@ -95,9 +95,9 @@ internal sealed class PublishReporter(ConnectedSession session, PublishPause pau
     /// <summary>Lets the listeners send the results that they have buffered.</summary>
     public void Flush()
     {
-        foreach (Publisher publisher in _unflushed)
+        foreach (PublishChannel channel in _unflushed)
         {
-            publisher.Listener.Flush();
+            channel.Listener.Flush();
         }
 
         _unflushed.Clear();
@@ -108,18 +108,18 @@ internal sealed class PublishReporter(ConnectedSession session, PublishPause pau
         }
     }
 
-    private bool IsWanted(Publisher publisher) => publisher is { EndedAt: null, Listener.IsClosing: false } && !pause.IsEvicted;
+    private bool IsWanted(PublishChannel channel) => channel is { EndedAt: null, Listener.IsClosing: false } && !pause.IsEvicted;
 
-    private Publisher Next()
+    private PublishChannel Next()
     {
-        Publisher publisher = _expected.Dequeue();
+        PublishChannel channel = _expected.Dequeue();
         Reported++;
-        if (_unflushed.Count == 0 || _unflushed[^1] != publisher)
+        if (_unflushed.Count == 0 || _unflushed[^1] != channel)
         {
-            _unflushed.Add(publisher);
+            _unflushed.Add(channel);
         }
 
-        return publisher;
+        return channel;
     }
 
     /// <summary>Consecutive messages of one channel need only one call.</summary>
@@ -127,30 +127,30 @@ internal sealed class PublishReporter(ConnectedSession session, PublishPause pau
     {
         while (count > 0)
         {
-            Publisher publisher = _expected.Peek();
+            PublishChannel channel = _expected.Peek();
             int run = 0;
-            for (; run < count && _expected.Peek() == publisher; run++)
+            for (; run < count && _expected.Peek() == channel; run++)
             {
                 Next();
             }
 
-            publisher.Listener.OnStored(run);
+            channel.Listener.OnStored(run);
             count -= run;
         }
     }
 
     private void Report(in MessageContent message, in OperationResult result)
     {
-        Publisher publisher = Next();
+        PublishChannel channel = Next();
         if (result.IsComplete)
         {
-            publisher.Listener.OnStored(1);
+            channel.Listener.OnStored(1);
             return;
         }
 
         if (result.Reply.Refusal == Refusal.NoRoute)
         {
-            publisher.Listener.OnUnroutable(message);
+            channel.Listener.OnUnroutable(message);
             return;
         }
 
@@ -158,14 +158,14 @@ internal sealed class PublishReporter(ConnectedSession session, PublishPause pau
         if (result.Reply.IsInvalidMessage)
         {
             session.OnInvalidPublish();
-            if (!publisher.Listener.OnInvalid(message, problem))
+            if (!channel.Listener.OnInvalid(message, problem))
             {
-                publisher.EndedAt ??= Reported;
+                channel.EndedAt ??= Reported;
             }
         }
-        else if (!publisher.Listener.OnRefused(problem))
+        else if (!channel.Listener.OnRefused(problem))
         {
-            publisher.EndedAt ??= Reported;
+            channel.EndedAt ??= Reported;
             LostAt ??= Reported;
         }
     }

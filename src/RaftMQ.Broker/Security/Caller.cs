@@ -173,7 +173,7 @@ public sealed class Caller
 
     /// <summary>Requires the permissions that a request with one operation needs.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>
-    internal ValueTask RequireAsync(in QueueRequest request, CancellationToken cancellation) =>
+    internal ValueTask RequireAsync(QueueRequest request, CancellationToken cancellation) =>
         MayDoEverything ? ValueTask.CompletedTask : RequireAsync(Request.Decode(request.Encoded), cancellation);
 
     /// <summary>

@@ -40,7 +40,7 @@ internal sealed class PacedNode(IQueueService node, ReadPacer pacer, string user
         PaceAsync<Delivery[], IReadOnlyList<ReceivedMessage>>(
             find, [], consistency, (paced, local, token) => node.ReadMessagesAsync(paced, memory, local, token), cancellation);
 
-    public ValueTask<IDisposable> ReserveAsync(QueueRequest list, CancellationToken cancellation) =>
+    public ValueTask<IDisposable> ReserveAsync(PublishListRequest list, CancellationToken cancellation) =>
         node.ReserveAsync(list, cancellation);
 
     public ValueTask<OperationResult> SubmitAsync(

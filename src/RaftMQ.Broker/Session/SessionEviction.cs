@@ -18,7 +18,7 @@ internal sealed class SessionEviction(MessageBroker broker)
 
     /// <summary>Makes room for a refused publish or declaration. Restored and imported messages evict nothing.</summary>
     /// <returns>Whether the request should be tried again.</returns>
-    public ValueTask<bool> TryMakeRoomAsync(in QueueRequest request, in OperationResult result)
+    public ValueTask<bool> TryMakeRoomAsync(QueueRequest request, in OperationResult result)
     {
         bool isForDevice = request.Kind is OperationKind.ClaimQueue or OperationKind.ChangeFilter;
         bool mayEvict = isForDevice || request.Kind is OperationKind.Publish or OperationKind.Transaction
@@ -54,8 +54,9 @@ internal sealed class SessionEviction(MessageBroker broker)
     }
 
     /// <summary>Whether the request would not fit even into an empty virtual host. A list may be stored in part.</summary>
-    private static bool IsBeyondLimit(in QueueRequest request, in RequestResult refusal) =>
-        refusal.Resource == Resource.Bytes && request.Encoded.Length / Math.Max(1, request.ListCount) > refusal.Limit;
+    private static bool IsBeyondLimit(QueueRequest request, in RequestResult refusal) =>
+        refusal.Resource == Resource.Bytes
+        && request.Encoded.Length / (request is PublishListRequest list ? list.Count : 1) > refusal.Limit;
 
     private async ValueTask<QueueName?> FindVictimAsync(uint virtualHost, Resource resource, bool isForDevice)
     {

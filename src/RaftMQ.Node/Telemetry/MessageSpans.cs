@@ -51,10 +51,12 @@ public static class MessageSpans
             return;
         }
 
-        IEnumerable<Publish> publishes =
-            request.ListCount > 0 ? RequestList.Read(request.Encoded).Select(each => (Publish)each.ReadOperation())
-            : request.Kind == OperationKind.Transaction ? ((Transaction)Request.Decode(request.Encoded)).Publishes
-            : [(Publish)Request.Decode(request.Encoded)];
+        IEnumerable<Publish> publishes = request switch
+        {
+            PublishListRequest => RequestList.Read(request.Encoded).Select(each => (Publish)each.ReadOperation()),
+            { Kind: OperationKind.Transaction } => ((Transaction)Request.Decode(request.Encoded)).Publishes,
+            _ => [(Publish)Request.Decode(request.Encoded)],
+        };
         OperationResult result = operation.Result;
         foreach ((int place, Publish publish) in publishes.Index())
         {

@@ -77,7 +77,7 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
         }
 
         // The result of a basic.get is a delivery, and has its place among the deliveries of its session.
-        uint session = (request as PendingOperation)?.Request.EarlySession ?? 0;
+        uint session = request is PendingOperation { Request: ReceiveRequest receive } ? receive.EarlySession : 0;
         if (session != 0 && request is PendingOperation { Result.Messages: [var message] }
             && MayDeliverEarly(session, message.Delivery))
         {

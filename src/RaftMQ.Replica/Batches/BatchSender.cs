@@ -55,8 +55,8 @@ internal sealed class BatchSender
     /// <summary>Whether there is something to send in the next turn.</summary>
     public bool HasWork => _mayHaveMoreToSend && _window.Waiting.Count > 0 && CanSend;
 
-    /// <summary>How many batches in flight have only <see cref="QueueRequest.IsBestEffort"/> requests.</summary>
-    public int BestEffortBatches => _window.CountSent(static operation => operation.Request.IsBestEffort);
+    /// <summary>How many batches in flight have only <see cref="PendingOperation.IsBestEffort"/> requests.</summary>
+    public int BestEffortBatches => _window.CountSent(static operation => operation.IsBestEffort);
 
     /// <summary>The bytes of the requests that are in no batch yet.</summary>
     public long WaitingBytes => _window.Waiting.Bytes;
@@ -92,9 +92,9 @@ internal sealed class BatchSender
         _mayHaveMoreToSend = true;
 
         // Do not linger in a queue with groups: the next message of the group waits for this acknowledgement.
-        if (operation.Request.MayLinger && !_context.Machine.HasGroups(operation.Request.SettledQueue))
+        if (operation.Request is SettleRequest { MayLinger: true } settle && !_context.Machine.HasGroups(settle.Queue))
         {
-            long untilMs = _context.NowMs + (operation.Request.IsBestEffort
+            long untilMs = _context.NowMs + (settle.IsBestEffort
                 ? _context.Options.BestEffortLingerMilliseconds : _context.Options.LingerMilliseconds);
             _lingering = (_lingering.Count + 1, _lingering.Count == 0 ? untilMs : Math.Min(untilMs, _lingering.UntilMs));
         }

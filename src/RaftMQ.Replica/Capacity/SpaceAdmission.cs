@@ -78,7 +78,7 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
     }
 
     /// <summary>The result of a request that even the reserve cannot take; null if the log accepts the request.</summary>
-    public OperationResult? RefusalOfLog(in QueueRequest request)
+    public OperationResult? RefusalOfLog(QueueRequest request)
     {
         // This node gets results only by applying its own log. So the request is refused even if other nodes have space.
         bool cleansUp = IsTrusted(request) && request.Stores.Class <= SpaceClass.Bookkeeping;
@@ -103,7 +103,7 @@ internal sealed class SpaceAdmission(ReplicaContext context, DiskCapacity capaci
         return refusal is null || Queues.HasRequestKey(request.Key.Span) ? null : refusal;
     }
 
-    private static bool IsTrusted(in QueueRequest request) => request.IsOfAdmin || request.User is null;
+    private static bool IsTrusted(QueueRequest request) => request.IsOfAdmin || request.User is null;
 
     /// <summary>
     /// Starts the allowances anew when the disk becomes full, or has space again. The disk reserve is untouched at that moment:

@@ -32,7 +32,7 @@ internal sealed class Subscriptions(ReplicaContext context)
                 _bySession.Add((consumer.Session, Holder.Of(run, consumer.Id)));
                 OnSubscribed(consumer, results.Requests[place]);
             }
-            else if (operation.Request.HoldingSession is { } session && results.Requests[place].Refusal == Refusal.None)
+            else if (operation.HoldingSession is { } session && results.Requests[place].Refusal == Refusal.None)
             {
                 _sessions[session.Id] = session;
             }

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
@@ -7,6 +5,15 @@ namespace RaftMQ.Replica.Requests;
 /// executed. Once it is in a batch, it gets its result when this node applies the batch. Reads need no log entry, and go to the
 /// <see cref="ReadTracker"/>.
 /// </summary>
+/// <remarks>
+/// <code>
+///   Reading ─────▶ Waiting ◀────▶ Sent ─────▶ Loading          Any stage may lead to Done.
+///      │              ▲            │
+///      └─────────▶ Polling ◀───────┘
+/// </code>
+/// This file moves an operation between these stages. At each step, it asks the kind of the <see cref="QueueRequest"/>, and each
+/// kind has its own file. Such a step returns the result that ends the operation, or null if the operation goes on.
+/// </remarks>
 internal sealed partial class ClientRequests(
     ReplicaContext context, Deadlines deadlines, ReadTracker reads, BatchSender batches, ContentLoader contents,
     SpaceAdmission space)
@@ -23,7 +30,7 @@ internal sealed partial class ClientRequests(
 
     public void Start(PendingOperation operation)
     {
-        operation.PollUntilMs = context.NowMs + operation.Request.WaitMs;
+        operation.PollUntilMs = context.NowMs + (operation.Request is ReceiveRequest receive ? receive.WaitMs : 0);
         operation.BeginWait(context, deadlines);
         bool looksLikeRead = false;
         if (RefusalOf(operation) is { } refusal)
@@ -100,17 +107,9 @@ internal sealed partial class ClientRequests(
     {
         while (reads.TakeNext() is { } request)
         {
-            if (request is PendingOperation { Request.IsDeclaration: true } declaration)
+            if (request is PendingOperation operation)
             {
-                ServeDeclaration(declaration);
-            }
-            else if (request is PendingOperation { Request.ListCount: > 0 } list)
-            {
-                ServeList(list);
-            }
-            else if (request is PendingOperation receive)
-            {
-                Serve(receive);
+                EndIfDone(operation, ContinueAfterRead(operation));
             }
             else
             {
@@ -125,7 +124,7 @@ internal sealed partial class ClientRequests(
         {
             if (request is PendingOperation receive)
             {
-                EndWith(receive, messages);
+                End(receive, ResultWith(receive, messages));
             }
             else if (request is DeadLetterHeaderSource headers)
             {
@@ -165,15 +164,7 @@ internal sealed partial class ClientRequests(
         int place = 0;
         foreach ((PendingOperation operation, int count) in own)
         {
-            if (operation.Request.ListCount > 0)
-            {
-                OnListApplied(operation, results, place..(place + count), index);
-            }
-            else
-            {
-                OnApplied(operation, results, results.Requests[place], index);
-            }
-
+            EndIfDone(operation, ContinueAfterApply(operation, results, place..(place + count), index));
             place += count;
         }
 
@@ -219,49 +210,102 @@ internal sealed partial class ClientRequests(
         _polls.WakeOneOfEachQueue();
     }
 
+    /// <summary>
+    /// Whether an operation would change nothing in this node's state. That state may be stale, so it only decides what to try
+    /// first: a read or a log entry. So a new object does not pay for both.
+    /// </summary>
+    private static bool LooksLikeRead(QueueEngine queues, PendingOperation operation) => operation.Request switch
+    {
+        PublishListRequest list => LooksUnroutable(queues, list),
+        SettleRequest => false,
+        ReceiveRequest receive => receive.ReceivesFrom is { } queue && LooksEmpty(queues, queue),
+        ChangeRequest change => ResultOfRepetition(queues, change) is not null,
+    };
+
+    /// <summary>Continues an operation whose read index is applied, so that the state is recent enough.</summary>
+    private OperationResult? ContinueAfterRead(PendingOperation operation) => operation.Request switch
+    {
+        PublishListRequest list => ServeList(operation, list),
+        SettleRequest => throw new InvariantViolatedException("a settlement is never served by a read"),
+        ReceiveRequest receive => ServeReceive(operation, receive),
+        ChangeRequest declaration => ServeDeclaration(operation, declaration),
+    };
+
+    /// <param name="places">The places of the operation among the results. Only a list has more than one.</param>
+    private OperationResult? ContinueAfterApply(PendingOperation operation, EngineResults results, Range places, LogIndex index)
+    {
+        ReadOnlySpan<RequestResult> replies = results.RequestsAt(places);
+        Invariant.Require(operation.Request is PublishListRequest || replies.Length == 1, "a single request has one result");
+        return operation.Request switch
+        {
+            PublishListRequest list => OnListApplied(operation, list, replies, index),
+            SettleRequest => ResultOfSettle(results, replies[0], index),
+            ReceiveRequest receive => OnReceiveApplied(operation, receive, results, replies[0], index),
+            ChangeRequest change => ResultOfChange(change, results, replies[0], index),
+        };
+    }
+
     /// <summary>Ends an operation whose deadline has passed, or gives it a new deadline.</summary>
     private void Expire(PendingOperation operation)
     {
-        switch (operation.Stage)
+        Invariant.Require(!operation.HasEnded, "an ended operation has no deadline");
+        if (operation.Stage == OperationStage.Polling)
         {
-            case OperationStage.Polling when operation.PollUntilMs > context.NowMs:
-                _polls.KeepQueueInUse(operation);
-                break;
-            case OperationStage.Polling:
-                // End the receive request without messages. This result is linearizable at the index at which the queue was
-                // empty.
-                EndWith(operation, []);
-                break;
-            case OperationStage.Reading:
-                Refuse(operation, reads.HasIndex(operation) ? RequestOutcome.NotReady : RequestOutcome.NoLeader);
-                break;
-            case OperationStage.Waiting when operation.IsBehindLostPublish:
-                GiveUp(operation, RequestOutcome.NotReady);
-                break;
-            case OperationStage.Waiting when batches.IsSlowedDown(operation):
-                operation.BeginWait(context, deadlines);
-                break;
-            case OperationStage.Waiting when operation.Request.Fence is not null && batches.CanSend:
-                // Keep waiting. If this publish were refused, the later publishes of its fence would overtake it.
-                operation.BeginWait(context, deadlines);
-                break;
-            case OperationStage.Waiting when operation.Request.Fence is not null && context.Core.Leader is not null:
-                GiveUp(operation, RequestOutcome.NotReady);
-                break;
-            case OperationStage.Waiting:
-                GiveUp(operation, context.Core.Leader is null ? RequestOutcome.NoLeader : RequestOutcome.Overloaded);
-                break;
-            case var _ when operation.DeadlineMs > context.NowMs:
-                deadlines.Set(operation, operation.DeadlineMs);
-                break;
-            case OperationStage.Sent when operation.Request.Fence is not null && batches.MakesProgress:
-                // Keep waiting, because a slow cluster should only slow the publisher down. An unknown outcome would close the
-                // publisher's connection.
-                operation.BeginWait(context, deadlines);
-                break;
-            default:
-                Refuse(operation, RequestOutcome.OutcomeUnknown);
-                break;
+            EndIfDone(operation, ExpirePoll(operation));
+        }
+        else if (operation.Stage is OperationStage.Sent or OperationStage.Loading && operation.DeadlineMs > context.NowMs)
+        {
+            // Only the time for finding a leader is over.
+            deadlines.Set(operation, operation.DeadlineMs);
+        }
+        else if (TimeoutOf(operation) is { } outcome)
+        {
+            GiveUp(operation, outcome);
+        }
+        else
+        {
+            operation.BeginWait(context, deadlines);
+        }
+    }
+
+    /// <summary>The outcome of an operation whose time is over; null if the operation keeps waiting.</summary>
+    private RequestOutcome? TimeoutOf(PendingOperation operation) => operation.Request switch
+    {
+        PublishListRequest { Fence: not null } or ChangeRequest { Fence: not null } => TimeoutOfFenced(operation),
+        SettleRequest when operation.IsBehindLostPublish => RequestOutcome.NotReady,
+        PublishListRequest or SettleRequest or ReceiveRequest or ChangeRequest => TimeoutOfStage(operation),
+    };
+
+    private RequestOutcome? TimeoutOfStage(PendingOperation operation) => operation.Stage switch
+    {
+        OperationStage.Reading => reads.HasIndex(operation) ? RequestOutcome.NotReady : RequestOutcome.NoLeader,
+        OperationStage.Waiting when batches.IsSlowedDown(operation) => null,
+        OperationStage.Waiting => context.Core.Leader is null ? RequestOutcome.NoLeader : RequestOutcome.Overloaded,
+        _ => RequestOutcome.OutcomeUnknown,
+    };
+
+    private void BeginRead(PendingOperation operation)
+    {
+        operation.Stage = OperationStage.Reading;
+        RememberList(operation);
+        reads.RequestIndex(operation);
+    }
+
+    /// <summary>Sends a request to the log, unless there is no space for it.</summary>
+    private void Write(PendingOperation operation)
+    {
+        operation.Stage = OperationStage.Waiting;
+        if (operation.Fence is { IsBroken: true })
+        {
+            Refuse(operation, RequestOutcome.Overloaded);
+        }
+        else if (space.Admit(operation, batches.WaitingBytes) is { } lackOfSpace)
+        {
+            End(operation, lackOfSpace);
+        }
+        else
+        {
+            batches.Add(operation);
         }
     }
 
@@ -299,120 +343,34 @@ internal sealed partial class ClientRequests(
 
     private OperationResult? RefusalOf(PendingOperation operation)
     {
-        bool followsPausedPublish = (operation.Request.Fence ?? operation.Request.Behind) is { IsBroken: true };
-        RequestOutcome? outcome = context.Refusal ?? (followsPausedPublish ? RequestOutcome.Overloaded : null);
-        return outcome is null ? space.RefusalOfLog(operation.Request)
-            : new OperationResult(outcome.Value, context.Core.Leader?.Node);
+        if (context.Refusal is { } outcome)
+        {
+            return ResultOf(outcome);
+        }
+
+        if (operation is { Fence.IsBroken: true } or { Request: SettleRequest { Behind.IsBroken: true } })
+        {
+            // The request follows a paused publish.
+            return ResultOf(RequestOutcome.Overloaded);
+        }
+
+        return space.RefusalOfLog(operation.Request);
     }
 
-    private void OnApplied(PendingOperation operation, EngineResults results, in RequestResult reply, LogIndex index)
+    private OperationResult ResultOf(RequestOutcome outcome) => new(outcome, context.Core.Leader?.Node);
+
+    private OperationResult ResultOf(in RequestResult reply, LogIndex index) =>
+        new(RequestOutcome.Replied, context.Core.Leader?.Node) { Reply = reply, Index = index.Value };
+
+    private void Refuse(PendingOperation operation, RequestOutcome outcome) => End(operation, ResultOf(outcome));
+
+    private void EndIfDone(PendingOperation operation, OperationResult? result)
     {
-        bool isReceive = operation.Request.Kind == OperationKind.Receive && !reply.IsRefused;
-        if (!isReceive)
+        if (result is { } final)
         {
-            End(operation, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
-            {
-                Reply = reply,
-                Index = index.Value,
-                Settled = operation.Request.Kind == OperationKind.Settle
-                    ? [.. results.Settled.Take(reply.Settled.Receipts)] : [],
-                Published = operation.Request.Kind == OperationKind.Transaction && !reply.IsRefused
-                    ? [.. results.Published.Take(reply.Committed.Publishes)] : [],
-            });
-            return;
-        }
-
-        operation.Applied = (reply, index);
-        operation.Received = [.. results.Deliveries.Take(reply.Received.Deliveries)];
-        if (operation.HasEnded)
-        {
-            ReturnUnseen(operation);
-        }
-        else if (operation.Received.Length == 0)
-        {
-            // The queue is empty, because other consumers received the messages first.
-            PollOrEnd(operation);
-        }
-        else if (operation.Request.SkipsContents)
-        {
-            EndWith(operation, Array.ConvertAll(operation.Received, delivery =>
-                new ReceivedMessage(delivery, default) { Payload = context.PayloadInMemory(delivery.Message) }));
-        }
-        else if (operation.Request.BodyReservation?.Reserve(operation.Received.Sum(delivery => delivery.Message.Length))
-            is { } limit)
-        {
-            // There is no memory for the payloads. If the request has a key, its messages stay reserved for a retry. The request
-            // has then had an effect, so the outcome must not be "not executed".
-            Refuse(operation, operation.Request.Key.IsEmpty ? RequestOutcome.Overloaded : RequestOutcome.OutcomeUnknown, limit);
-        }
-        else if (contents.TryLoad(operation) is { } messages)
-        {
-            EndWith(operation, messages);
-        }
-        else
-        {
-            operation.Stage = OperationStage.Loading;
+            End(operation, final);
         }
     }
-
-    /// <summary>Called when a list of publishes, or the next part of the list, was applied.</summary>
-    private void OnListApplied(PendingOperation list, EngineResults results, Range places, LogIndex index)
-    {
-        ReadOnlySpan<RequestResult> replies = results.RequestsAt(places);
-        if (replies.Length < list.Request.ListCount)
-        {
-            (list.PartResults ??= []).AddRange(replies);
-            replies = CollectionsMarshal.AsSpan(list.PartResults);
-        }
-
-        if (replies.Length < list.Request.ListCount)
-        {
-            if (!list.HasEnded)
-            {
-                list.BeginWait(context, deadlines);
-            }
-
-            return;
-        }
-
-        bool isRefused = false;
-        foreach (ref readonly RequestResult reply in replies)
-        {
-            isRefused |= reply.IsRefused || reply.FullQueue is not null;
-        }
-
-        End(list, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
-        {
-            Index = index.Value,
-            Published = isRefused || list.Request.WantsEachResult ? replies.ToArray() : [],
-        });
-    }
-
-    /// <summary>
-    /// Starts a long poll for a receive request that found its queue empty, or ends the request without messages.
-    /// </summary>
-    private void PollOrEnd(PendingOperation receive)
-    {
-        if (!_polls.TryAdd(receive))
-        {
-            EndWith(receive, []);
-        }
-    }
-
-    private void EndWith(PendingOperation receive, ReceivedMessage[] messages)
-    {
-        // Clear the list, so that the messages are not returned to the queue. The client has them now.
-        receive.Received = [];
-        End(receive, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
-        {
-            Reply = receive.Applied.Reply,
-            Index = receive.Applied.Index.Value,
-            Messages = messages,
-        });
-    }
-
-    private void Refuse(PendingOperation operation, RequestOutcome outcome, LimitReached limit = default) =>
-        End(operation, new OperationResult(outcome, context.Core.Leader?.Node) { Limit = limit });
 
     private void End(PendingOperation operation, in OperationResult result)
     {
@@ -438,21 +396,5 @@ internal sealed partial class ClientRequests(
             // Pass the wake-up to the next long poll.
             _polls.Wake(operation.PolledQueue);
         }
-    }
-
-    /// <summary>
-    /// Returns the messages of a receive request to their queue if they will never reach the client. If the request has a key,
-    /// the messages stay reserved for a retry instead.
-    /// </summary>
-    private void ReturnUnseen(PendingOperation receive)
-    {
-        if (receive.Received.Length > 0 && receive.Request.Key.IsEmpty)
-        {
-            Receipt[] receipts = [.. receive.Received.Select(delivery => ReceivedMessage.ReceiptOf(delivery))];
-            var settle = new Settle(receive.Received[0].Queue, SettleOutcome.Unseen, ReceiptList.Of(receipts));
-            batches.Add(new PendingOperation(QueueRequest.Of(settle)) { IsOfNode = true });
-        }
-
-        receive.Received = [];
     }
 }

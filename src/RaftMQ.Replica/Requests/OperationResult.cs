@@ -25,13 +25,13 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
 
     /// <summary>
     /// One result for each publish of a transaction or of a list. Empty for a list in which no publish was refused, unless
-    /// <see cref="QueueRequest.WantsEachResult"/>.
+    /// <see cref="PublishListRequest.WantsEachResult"/>.
     /// </summary>
     public IReadOnlyList<RequestResult> Published { get; init; } = [];
 
     /// <summary>
-    /// For a list with an unknown outcome and <see cref="QueueRequest.WantsEachResult"/>: the place of the first publish that was
-    /// never sent to the leader. <see cref="Published"/> then has the results of the publishes that were applied.
+    /// For a list with an unknown outcome and <see cref="PublishListRequest.WantsEachResult"/>: the place of the first publish
+    /// that was never sent to the leader. <see cref="Published"/> then has the results of the publishes that were applied.
     /// </summary>
     public int? FirstUnsent { get; init; }
 

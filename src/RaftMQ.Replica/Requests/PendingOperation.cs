@@ -34,9 +34,28 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     public override bool HasEnded => Stage == OperationStage.Done;
 
+    /// <summary>Whether the request promises nothing (<see cref="PublishListRequest.IsBestEffort"/>).</summary>
+    public bool IsBestEffort => request is PublishListRequest { IsBestEffort: true } or SettleRequest { IsBestEffort: true };
+
+    /// <summary>The fence of the request's own publishes; null for none.</summary>
+    internal PublishFence? Fence => request switch
+    {
+        PublishListRequest list => list.Fence,
+        ChangeRequest transaction => transaction.Fence,
+        SettleRequest or ReceiveRequest => null,
+    };
+
+    /// <summary>The session that holds a queue or a message if the request succeeds; null for none.</summary>
+    internal IHoldingSession? HoldingSession => request switch
+    {
+        ReceiveRequest receive => receive.HoldingSession,
+        ChangeRequest declaration => declaration.HoldingSession,
+        PublishListRequest or SettleRequest => null,
+    };
+
     /// <summary>Whether the request is a settlement that must not be sent: an earlier publish is lost or paused.</summary>
     internal bool IsBehindLostPublish =>
-        Stage == OperationStage.Waiting && request.Behind is { HasLostPublish: true } or { IsBroken: true };
+        Stage == OperationStage.Waiting && request is SettleRequest { Behind: { HasLostPublish: true } or { IsBroken: true } };
 
     /// <summary>Whether the result was read from entries that are committed.</summary>
     internal bool IsOfCommittedState { get; set; }
@@ -46,7 +65,7 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     /// successful best-effort request, because its client is told nothing.
     /// </summary>
     internal override bool MayLeaveEarly => IsOfCommittedState
-        || (_result.Published.Count == 0 && (_result.Outcome != RequestOutcome.Replied || request.IsBestEffort));
+        || (_result.Published.Count == 0 && (_result.Outcome != RequestOutcome.Replied || IsBestEffort));
 
     bool IBatchedRequest.HasEnded => HasEnded || IsBehindLostPublish;
 
@@ -100,7 +119,7 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     int IBatchedRequest.SentCount { get; set; }
 
-    int IBatchedRequest.ListCount => request.ListCount;
+    int IBatchedRequest.ListCount => request is PublishListRequest list ? list.Count : 0;
 
     int IBatchedRequest.Messages => request.Messages;
 
@@ -134,15 +153,15 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
         Invariant.Require(Stage != OperationStage.Done, "a request ends once");
         if (result.Outcome is RequestOutcome.Overloaded or RequestOutcome.DiskFull)
         {
-            request.Fence?.Break();
+            Fence?.Break();
         }
         else if (result.Outcome != RequestOutcome.Replied)
         {
-            request.Fence?.HasLostPublish = true;
+            Fence?.HasLostPublish = true;
         }
 
         (Stage, Received, _result) = (OperationStage.Done, [], result);
-        if (result.Outcome == RequestOutcome.OutcomeUnknown && request.WantsEachResult)
+        if (result.Outcome == RequestOutcome.OutcomeUnknown && request is PublishListRequest { WantsEachResult: true })
         {
             _result = result with { Published = [.. PartResults ?? []], FirstUnsent = ((IBatchedRequest)this).SentCount };
         }

@@ -18,7 +18,7 @@ internal sealed class UnroutableCounts(ReplicaContext context)
     /// <summary>The tap of this sink gets the messages that this node drops; null for no sink.</summary>
     public IEventSink? Events { get; set; }
 
-    public void Add(in QueueRequest publishes)
+    public void Add(PublishListRequest publishes)
     {
         if (Events?.Tap is { } tap)
         {
@@ -27,7 +27,7 @@ internal sealed class UnroutableCounts(ReplicaContext context)
             QueueEngine.ShowUnroutable(publishes.Encoded, sender, tap);
         }
 
-        (uint virtualHost, int count) = (publishes.Client.VirtualHost, publishes.ListCount);
+        (uint virtualHost, int count) = (publishes.Client.VirtualHost, publishes.Count);
         context.Machine.CountUnroutable(virtualHost, count, context.Clock.Now.Milliseconds);
         _unreported[virtualHost] = _unreported.GetValueOrDefault(virtualHost) + (uint)count;
     }

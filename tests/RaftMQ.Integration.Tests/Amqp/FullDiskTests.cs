@@ -79,7 +79,10 @@ public sealed class FullDiskTests
         await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
         var chain = new PublishFence(0);
         async Task<RequestOutcome> PublishAsync(int bytes, PublishFence after) => (await cluster.QueuesOf(1).SubmitAsync(
-            QueueRequest.Of(new Publish(new MessageContent(default, "a"u8.ToArray(), new byte[bytes]))) with { Fence = after },
+            (ChangeRequest)QueueRequest.Of(new Publish(new MessageContent(default, "a"u8.ToArray(), new byte[bytes]))) with
+            {
+                Fence = after,
+            },
             null, default)).Outcome;
 
         RequestOutcome outcome;

@@ -351,11 +351,11 @@ public sealed class OutputGateTests
         Declare(Other, QueueSettings.Default);
         long crashMs = _cluster.NowMs + crashAfterMs;
 
-        Node.Submit(QueueRequest.Of(PublishTo(Orders)) with { IsBestEffort = true });
+        Node.Submit(Ask.ListOf(PublishTo(Orders)) with { IsBestEffort = true });
         _cluster.Settle();
         while (_cluster.NowMs < crashMs)
         {
-            Node.Submit(QueueRequest.Of(PublishTo(Other)) with { IsBestEffort = true });
+            Node.Submit(Ask.ListOf(PublishTo(Other)) with { IsBestEffort = true });
             _cluster.Pass();
         }
 
@@ -384,7 +384,7 @@ public sealed class OutputGateTests
     private static Publish Reply() => PublishTo(QueueName.Of(DirectReply.KeyOf(node: 1, "caller")), "reply");
 
     /// <summary>Without a key, the test node accepts the message as soon as it has the result.</summary>
-    private static QueueRequest Lease(QueueName queue, string key = "") =>
+    private static ReceiveRequest Lease(QueueName queue, string key = "") =>
         QueueRequest.Of(new Receive(queue, 1, LeaseMs: 600_000), Ask.Bytes(key));
 
     private static QueueRequest Reject(ReceivedMessage message) =>

@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Messages;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Batches;
@@ -7,14 +8,18 @@ public sealed class LingerTests
 {
     private readonly TestCluster _cluster = new(seed: 1, nodes: 3, options => options with { LingerMilliseconds = 200 });
     private readonly ulong _lastIndex;
+    private readonly SettleRequest _return;
     private readonly PendingOperation _lingering;
 
     public LingerTests()
     {
         _cluster.StartAndElect();
         _cluster.Do(2, Ask.Create("orders"));
+        _cluster.Do(2, Ask.Publish("orders", "first"u8));
+        OperationResult received = _cluster.Do(2, Ask.Pop("orders", "with a key, so that the test settles it"));
+        _return = QueueRequest.Of(received.ToSettle(SettleOutcome.Unseen)) with { MayLinger = true };
         _lastIndex = LastIndex;
-        _lingering = _cluster.Submit(2, Ask.Publish("orders", "first"u8) with { MayLinger = true });
+        _lingering = _cluster.Submit(2, _return);
         _cluster.Pass(ticks: 10);
     }
 
@@ -23,11 +28,11 @@ public sealed class LingerTests
     [Fact]
     public void The_next_request_takes_it_along_and_does_not_overtake_it()
     {
-        _cluster.Do(2, Ask.Publish("orders", "second"u8));
+        OperationResult next = _cluster.Do(2, Ask.Pop("orders", "with a key, so that it is no read"));
 
         _lingering.Result.IsDone().ShouldBeTrue();
         LastIndex.ShouldBe(_lastIndex + 1);
-        _cluster.Do(2, Ask.Pop("orders")).Text().ShouldBe("first");
+        next.Text().ShouldBe("first");
     }
 
     [Fact]
@@ -35,7 +40,7 @@ public sealed class LingerTests
     {
         LastIndex.ShouldBe(_lastIndex);
 
-        _cluster.Submit(2, Ask.Publish("orders", "second"u8) with { MayLinger = true });
+        _cluster.Submit(2, _return);
         _cluster.Pass(ticks: 12);
 
         _lingering.Result.IsDone().ShouldBeTrue();

@@ -35,7 +35,7 @@ public sealed class DeadlinesTests
                         expected.Remove(first);
                         break;
                     default:
-                        expected.Add((random.Next(50), i, new PendingOperation(default)));
+                        expected.Add((random.Next(50), i, new PendingOperation(Ask.Pop("orders"))));
                         deadlines.Set(expected[^1].Request, expected[^1].DueMs);
                         break;
                 }

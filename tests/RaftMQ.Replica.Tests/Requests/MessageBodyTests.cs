@@ -10,7 +10,7 @@ namespace RaftMQ.Replica.Tests.Requests;
 /// </summary>
 public sealed class MessageBodyTests
 {
-    private static readonly QueueRequest PopOrders = Ask.Pop("orders");
+    private static readonly ReceiveRequest PopOrders = Ask.Pop("orders");
 
     [Theory]
     [InlineData(1)]
@@ -35,7 +35,7 @@ public sealed class MessageBodyTests
     public void The_first_result_of_a_key_is_read_back_too()
     {
         TestCluster cluster = WithBacklog(seed: 2, messages: 3);
-        QueueRequest keyed = Ask.Pop("orders", "key-1");
+        ReceiveRequest keyed = Ask.Pop("orders", "key-1");
 
         OperationResult first = cluster.Do(1, keyed);
         OperationResult again = cluster.Do(2, keyed);
@@ -48,7 +48,7 @@ public sealed class MessageBodyTests
     public void Two_requests_may_wait_for_the_same_body()
     {
         TestCluster cluster = WithBacklog(seed: 3, messages: 3);
-        QueueRequest keyed = Ask.Pop("orders", "key-1");
+        ReceiveRequest keyed = Ask.Pop("orders", "key-1");
         PendingOperation[] pops = [.. Enumerable.Range(0, 3).Select(_ => cluster.Submit(1, keyed)), cluster.Submit(1, PopOrders)];
 
         cluster.Until(() => Array.TrueForAll(pops, pop => pop.HasEnded));
@@ -115,7 +115,7 @@ public sealed class MessageBodyTests
     public void A_message_for_which_its_node_has_no_memory_stays_for_a_repetition_with_the_same_key()
     {
         TestCluster cluster = WithBacklog(seed: 8, messages: 2);
-        QueueRequest keyed = Ask.Pop("orders", "key");
+        ReceiveRequest keyed = Ask.Pop("orders", "key");
         var pop = new PendingOperation(keyed with { BodyReservation = new NoMemory() });
         cluster[1].Handle(new RequestInput(pop));
         cluster.Until(() => pop.HasEnded);

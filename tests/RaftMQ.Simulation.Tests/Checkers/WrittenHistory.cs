@@ -150,7 +150,7 @@ internal sealed partial class WrittenHistory
     {
         OperationResult result = _results.GetValueOrDefault(
             (operation.Index, what), new OperationResult(RequestOutcome.Replied, null) { Index = operation.Index });
-        if (operation.Request!.Value.Kind == OperationKind.Receive)
+        if (operation.Request!.Kind == OperationKind.Receive)
         {
             bool isRefused = Enum.TryParse(seen, out Refusal refusal);
             string[] bodies = isRefused || seen == "Empty" ? [] : seen.Split(',');
@@ -161,7 +161,7 @@ internal sealed partial class WrittenHistory
             };
         }
 
-        return Enum.TryParse(seen, out SettleResult settled) && operation.Request.Value.Kind == OperationKind.Settle
+        return Enum.TryParse(seen, out SettleResult settled) && operation.Request!.Kind == OperationKind.Settle
             ? result with { Settled = [settled] }
             : seen == "Done" && result.Reply.Refusal == Refusal.None ? result
             : result with { Reply = new RequestResult { Refusal = seen == "Done" ? Refusal.None : Enum.Parse<Refusal>(seen) } };
@@ -178,7 +178,7 @@ internal sealed partial class WrittenHistory
     /// <summary>The same text always gives the same request.</summary>
     private QueueRequest RequestOf(string what)
     {
-        if (_requests.TryGetValue(what, out QueueRequest known))
+        if (_requests.TryGetValue(what, out QueueRequest? known))
         {
             return known;
         }

@@ -188,7 +188,7 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     public void Prescribe(RequestResult reply) =>
         Prescribed = new OperationResult(RequestOutcome.Replied, null) { Reply = reply, Index = 42 };
 
-    public ValueTask<IDisposable> ReserveAsync(QueueRequest list, CancellationToken cancellation) =>
+    public ValueTask<IDisposable> ReserveAsync(PublishListRequest list, CancellationToken cancellation) =>
         node.ReserveAsync(list, cancellation);
 
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
@@ -219,9 +219,9 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
             return prescribed;
         }
 
-        ValueTask<OperationResult> submitted =
-            node.SubmitAsync(IgnoresWaits ? request with { WaitMs = 0 } : request, consumer, cancellation);
-        if (request.WaitMs > 0)
+        QueueRequest sent = IgnoresWaits && request is ReceiveRequest receive ? receive with { WaitMs = 0 } : request;
+        ValueTask<OperationResult> submitted = node.SubmitAsync(sent, consumer, cancellation);
+        if (request is ReceiveRequest { WaitMs: > 0 })
         {
             _polled.TrySetResult();
         }

@@ -27,7 +27,7 @@ internal static class HistoryText
         IOperation asked = RequestIdentity.ReadAll(request).First().ReadOperation();
         string what = asked is Publish publish
             ? $"publish {Text(publish.Content.RoutingKey)} {Text(publish.Content.Body)}" : $"{asked}";
-        return request.ListCount > 0 ? $"a list of {request.ListCount}, from {what}"
+        return request is PublishListRequest list ? $"a list of {list.Count}, from {what}"
             : request.Key.IsEmpty ? what : $"{what} key {Text(request.Key)}";
     }
 

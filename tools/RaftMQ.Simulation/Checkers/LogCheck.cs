@@ -22,7 +22,7 @@ internal static class LogCheck
         foreach (Operation operation in history.Operations.Where(operation => operation.Ending == Ending.Replied))
         {
             Operation? earlier = realTime.HighestBefore(operation.InvokedAt);
-            if (operation.Request is not { ListCount: > 0 } && CheckReply(replay, operation, earlier) is { } finding)
+            if (operation.Request is not PublishListRequest && CheckReply(replay, operation, earlier) is { } finding)
             {
                 return finding;
             }
@@ -59,10 +59,10 @@ internal static class LogCheck
     /// Checks a reply that matches no log entry, and is no repeated declaration. This is allowed only for a receive request that
     /// returned no message, because a node serves such a request with a read and writes no entry.
     /// </summary>
-    private static Finding? CheckReadOfEmptyQueue(Replay replay, Operation operation, in QueueRequest request, Operation? earlier)
+    private static Finding? CheckReadOfEmptyQueue(Replay replay, Operation operation, QueueRequest request, Operation? earlier)
     {
         OperationResult result = operation.Result;
-        if (request.ReceivesFrom is not { } queue || result.Messages.Count > 0)
+        if (request is not ReceiveRequest { ReceivesFrom: { } queue } || result.Messages.Count > 0)
         {
             string there = string.Join(
                 " | ", replay.At(operation.Index).Select(applied => $"{applied.Operation} {applied.Reply}"));
@@ -102,7 +102,7 @@ internal static class LogCheck
         {
             bool wasRead = operation.Ending == Ending.Replied && !servedFromLog.Contains(operation);
             foreach (RequestIdentity identity in
-                RequestIdentity.ReadAll(operation.Request!.Value).Select(each => RequestIdentity.Of(each)))
+                RequestIdentity.ReadAll(operation.Request!).Select(each => RequestIdentity.Of(each)))
             {
                 (int possible, long beginsAt) = attempts.GetValueOrDefault(identity, (0, operation.InvokedAt));
                 attempts[identity] = (possible + (MayBeInLog(operation) && !wasRead ? 1 : 0), beginsAt);
@@ -138,7 +138,7 @@ internal static class LogCheck
     {
         Ending.NotDone => false,
         Ending.Replied => operation is not
-        { Request.ReceivesFrom: not null, Result: { Reply.Refusal: Refusal.None, Messages.Count: 0 } },
+        { Request: ReceiveRequest { ReceivesFrom: not null }, Result: { Reply.Refusal: Refusal.None, Messages.Count: 0 } },
         _ => true,
     };
 

@@ -36,7 +36,7 @@ internal static class PublishOrderCheck
             lastOfConnections[(operation.Process, request.Client)] = all[^1];
             string? problem = found.Skip(applied.Length).Any(place => place >= 0) ? "the log has the list with a gap"
                 : all.Zip(all.Skip(1)).Any(pair => pair.First >= pair.Second) ? "it has overtaken a publish of its connection"
-                : request.ListCount > 0 && operation.Ending == Ending.Replied
+                : request is PublishListRequest && operation.Ending == Ending.Replied
                     ? CheckReply(operation, [.. applied.Select(place => replay.Requests[place])])
                     : null;
             if (problem is not null)
@@ -53,7 +53,7 @@ internal static class PublishOrderCheck
         RequestResult[] replies = [.. applied.Select(each => each.Reply)];
         RequestResult[] expected = replies.Any(reply => reply is not { Refusal: Refusal.None, FullQueue: null }) ? replies : [];
         Array.ForEach(applied, each => each.Attempt = list);
-        return applied.Length < list.Request!.Value.ListCount ? "the log lacks a publish of the list"
+        return applied.Length < ((PublishListRequest)list.Request!).Count ? "the log lacks a publish of the list"
             : applied[^1].Index != list.Index ? $"its last publish is at {applied[^1].Index}"
             : !list.Result.Published.Select(Replay.Comparable).SequenceEqual(expected) ? "the model has other results"
             : null;

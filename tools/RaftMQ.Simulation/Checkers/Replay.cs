@@ -25,7 +25,7 @@ internal sealed class Replay
     public Replay(History history)
     {
         var declarations = new Queue<Operation>(history.Operations
-            .Where(operation => operation is { Ending: Ending.Replied, Request.IsDeclaration: true })
+            .Where(operation => operation is { Ending: Ending.Replied, Request: ChangeRequest { IsDeclaration: true } })
             .OrderBy(operation => operation.Index));
         foreach (CommittedEntry entry in history.Entries)
         {
@@ -84,7 +84,7 @@ internal sealed class Replay
     {
         while (declarations.TryPeek(out Operation? next) && next.Index < before)
         {
-            _repetitions[declarations.Dequeue()] = _engine.ResultOfRepetition(next.Request!.Value.Encoded);
+            _repetitions[declarations.Dequeue()] = _engine.ResultOfRepetition(next.Request!.Encoded);
         }
     }
 

@@ -21,8 +21,8 @@ internal readonly record struct RequestIdentity(ulong First, ulong Second)
     }
 
     /// <summary>Returns all requests of a request list. A request that is not a list is returned as the only element.</summary>
-    public static IEnumerable<Request> ReadAll(in QueueRequest request) =>
-        request.ListCount > 0 ? RequestList.Read(request.Encoded) : [Read(request.Encoded)];
+    public static IEnumerable<Request> ReadAll(QueueRequest request) =>
+        request is PublishListRequest ? RequestList.Read(request.Encoded) : [Read(request.Encoded)];
 
     private static ulong Hash(in Request request, long seed) =>
         RecordHash.OfBytes((long)RecordHash.OfBytes(seed, request.Key.Span), request.OperationBytes);

@@ -47,7 +47,7 @@ internal sealed partial class Clients
 
     private void CountWaits(in OperationResult result, Attempt attempt, SimulatedNode node)
     {
-        if (attempt.Operation.Request is { WaitMs: > 0 } && result.Messages.Count > 0
+        if (attempt.Operation.Request is ReceiveRequest { WaitMs: > 0 } && result.Messages.Count > 0
             && result.Messages[0].Delivery.Message.Entry > attempt.CommittedBefore)
         {
             _cluster.Situations.Count(Situation.LongPollWoken);

@@ -126,7 +126,7 @@ internal sealed partial class Clients
     {
         OperationResult result = request.Result;
         Count(result, attempt, node);
-        if (request.Request.EarlySession != 0 && result.Messages is [var message])
+        if (request.Request is ReceiveRequest { EarlySession: not 0 } && result.Messages is [var message])
         {
             bool isCommitted = result.Index <= node.Replica!.Core.CommitIndex.Value;
             _cluster.Model.Outputs.OnDelivered(node, message.Delivery, () => isCommitted);
@@ -135,7 +135,7 @@ internal sealed partial class Clients
             result = isCommitted ? result : new OperationResult(RequestOutcome.OutcomeUnknown, result.Leader);
         }
 
-        if (request.Request.IsBestEffort && result.Outcome == RequestOutcome.Replied)
+        if (request.IsBestEffort && result.Outcome == RequestOutcome.Replied)
         {
             _cluster.Model.Outputs.OnBestEffortResult(node, request.Request, result.Index, attempt.CommittedBefore);
 

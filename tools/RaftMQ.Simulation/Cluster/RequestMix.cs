@@ -121,7 +121,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             return null;
         }
 
-        ReadOnlyMemory<byte> key = _keyed[random.Below(_keyed.Count)].Request!.Value.Key;
+        ReadOnlyMemory<byte> key = _keyed[random.Below(_keyed.Count)].Request!.Key;
         return ClientRequest.Of(DrawPublish(random, DrawWorkQueue(random), DrawBody(random)), key);
     }
 

@@ -98,7 +98,7 @@ internal sealed class SimulatedClient
         bool isDone = ending == Ending.Replied && _inFlight!.Operation.Result.Reply.Refusal == Refusal.None;
         if (isDone && _inFlight!.Operation.Result.Messages is { Count: > 0 } messages)
         {
-            var receive = (Receive)RequestIdentity.Read(_request!.Request!.Value.Encoded).ReadOperation();
+            var receive = (Receive)RequestIdentity.Read(_request!.Request!.Encoded).ReadOperation();
             _settles.Plan(receive, messages, _cluster.Nodes[_inFlight.Node].Replica?.Machine.LastTimeMs);
         }
 
@@ -335,7 +335,7 @@ internal sealed class SimulatedClient
         }
     }
 
-    private QueueRequest OnConnection(in QueueRequest request) =>
+    private QueueRequest OnConnection(QueueRequest request) =>
         request with { Client = request.Client with { Connection = _id % Connections } };
 
     private void Rename() => Number = _cluster.Clients.NextNumber();

@@ -83,7 +83,7 @@ internal sealed class SimulatedDevice(SimulatedCluster cluster, int id, RandomSo
         {
             onDone();
         }
-        else if ((ending != Ending.Replied && !request.Request!.Value.IsBestEffort) || refusal == Refusal.Locked)
+        else if ((ending != Ending.Replied && !IsBestEffort(request)) || refusal == Refusal.Locked)
         {
             _connection = null;
         }
@@ -165,10 +165,13 @@ internal sealed class SimulatedDevice(SimulatedCluster cluster, int id, RandomSo
             .ForEach(receipt => connection.ToRelease.Enqueue(SettlePackets.PacketIdOf(receipt.Position))));
     }
 
+    private static bool IsBestEffort(ClientRequest request) =>
+        request.Request is PublishListRequest { IsBestEffort: true } or SettleRequest { IsBestEffort: true };
+
     private (ClientRequest, Action) AcceptReadings(Connection connection)
     {
         var receipts = ReceiptList.Of([.. connection.ToAccept.Select(each => ReceivedMessage.ReceiptOf(each))]);
-        QueueRequest settle = QueueRequest.Of(new Settle(connection.ToAccept[0].Queue, SettleOutcome.Accept, receipts));
+        SettleRequest settle = QueueRequest.Of(new Settle(connection.ToAccept[0].Queue, SettleOutcome.Accept, receipts));
         connection.ToAccept.Clear();
         return (new ClientRequest(settle with { IsBestEffort = true, MayLinger = random.Percent(20) }), () => { });
     }

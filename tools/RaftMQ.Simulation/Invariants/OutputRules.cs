@@ -44,7 +44,7 @@ internal sealed class OutputRules(SimulatedCluster cluster)
     /// an entry must have seen every subscription that was committed before it (I13).
     /// </summary>
     /// <param name="index">The entry of the request, or the state from which it was served.</param>
-    public void OnBestEffortResult(SimulatedNode node, in QueueRequest request, ulong index, ulong committedBefore)
+    public void OnBestEffortResult(SimulatedNode node, QueueRequest request, ulong index, ulong committedBefore)
     {
         cluster.Findings.Checks++;
         bool hasEntry = index > committedBefore && PayloadAt(node, index).Span.IndexOf(request.Encoded.Span) >= 0;

@@ -102,7 +102,7 @@ public sealed class SubscriptionTests : IConsumer, IAsyncDisposable
         await StartAsync("quorum");
         await PublishAsync(Messages);
         ConcurrentQueue<bool> lingers = [];
-        _cluster.Node.OnSubmit = request => lingers.Enqueue(request.MayLinger);
+        _cluster.Node.OnSubmit = request => lingers.Enqueue(request is SettleRequest { MayLinger: true });
         _onDelivered = delivery =>
         {
             _settlements.Add(_subscription.ReceiptOf(delivery), SettleOutcome.Accept);
