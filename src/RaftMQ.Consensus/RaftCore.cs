@@ -170,46 +170,7 @@ public sealed partial class RaftCore
         }
 
         RecordClaim(message);
-        switch (message)
-        {
-            case AppendEntries request:
-                OnAppendEntries(request);
-                break;
-            case AppendEntriesResponse response:
-                OnAppendEntriesResponse(response);
-                break;
-            case InstallSnapshot request:
-                OnInstallSnapshot(request);
-                break;
-            case InstallSnapshotResponse response:
-                OnInstallSnapshotResponse(response);
-                break;
-            case RequestVote request:
-                OnRequestVote(request);
-                break;
-            case RequestVoteResponse response:
-                OnRequestVoteResponse(response);
-                break;
-            case ReadIndexRequest request:
-                OnReadIndexRequest(request);
-                break;
-            case ReadIndexResponse response:
-                OnReadIndexResponse(response);
-                break;
-            case TimeoutNow request:
-                OnTimeoutNow(request);
-                break;
-            case TransferRefusal refusal:
-                OnTransferRefusal(refusal);
-                break;
-            case OlderCopyNotice notice:
-                OnOlderCopyNotice(notice);
-                break;
-            default:
-                Invariant.Require(false, "every kind of message is handled");
-                break;
-        }
-
+        Dispatch(message);
         return null;
     }
 
@@ -251,6 +212,23 @@ public sealed partial class RaftCore
 
         RequireInvariants();
     }
+
+    private Handled Dispatch(RaftMessage message) => message switch
+    {
+        AppendEntries request => Handled.By(OnAppendEntries, request),
+        AppendEntriesResponse response => Handled.By(OnAppendEntriesResponse, response),
+        InstallSnapshot request => Handled.By(OnInstallSnapshot, request),
+        InstallSnapshotResponse response => Handled.By(OnInstallSnapshotResponse, response),
+        RequestVote request => Handled.By(OnRequestVote, request),
+        RequestVoteResponse response => Handled.By(OnRequestVoteResponse, response),
+        ReadIndexRequest request => Handled.By(OnReadIndexRequest, request),
+        ReadIndexResponse response => Handled.By(OnReadIndexResponse, response),
+        TimeoutNow request => Handled.By(OnTimeoutNow, request),
+        TransferRefusal refusal => Handled.By(OnTransferRefusal, refusal),
+        OlderCopyNotice notice => Handled.By(OnOlderCopyNotice, notice),
+        HistoryNotice =>
+            throw new InvariantViolatedException("a notice of another history is handled before the checks of a message"),
+    };
 
     /// <summary>
     /// Whether to accept a message from this sender. A server with a wiped disk is a new server, so messages from its previous

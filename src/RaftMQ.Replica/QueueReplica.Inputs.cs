@@ -9,131 +9,72 @@ public sealed partial class QueueReplica
         OnInput?.Invoke(input);
         _idle.OnInput(input);
         _context.Stalls.OnInput(input);
-        switch (input)
-        {
-            case RequestInput { Request: PendingOperation operation }:
-                _requests.Start(operation);
-                break;
-            case RequestInput { Request: PendingStreamPoll poll }:
-                _requests.Start(poll);
-                break;
-            case RequestInput { Request: PendingChange change }:
-                _membership.Start(change);
-                break;
-            case RequestInput { Request: PendingBackup backup }:
-                _backups.Start(backup);
-                break;
-            case RequestInput { Request: var read }:
-                _sender.StopLingering();
-                _reads.Start(read);
-                break;
-            case PeerMessageInput peer:
-                _messages.OnMessage(peer);
-                break;
-            case PeerBytesInput bytes:
-                Core.OnBytesFrom(bytes.From);
-                _cutOff.OnBytesFrom(bytes.From);
-                break;
-            case PersistedInput persisted:
-                _snapshots.PaddingBytes = persisted.PaddingBytes;
-                _persister.OnPersisted(persisted.WriteId, persisted.AssuredBytes);
-                break;
-            case TickInput tick:
-                OnTick(tick);
-                break;
-            case ClockInput now:
-                _context.UpdateTime(now);
-                break;
-            case SkipTimeInput skip:
-                _timer.SkipTo(skip.TimeMs);
-                break;
-            case RequestGoneInput { Request: PendingChange change }:
-                _membership.Cancel(change);
-                break;
-            case RequestGoneInput { Request: PendingBackup backup }:
-                _backups.Cancel(backup);
-                break;
-            case RequestGoneInput { Request: var request }:
-                _requests.Cancel(request);
-                break;
-            case ApplyEntriesLoadedInput loaded:
-                _applier.OnLoaded(loaded);
-                break;
-            case PeerEntriesLoadedInput loaded:
-                Core.OnEntriesLoaded(loaded.Request, loaded.Entries);
-                break;
-            case SnapshotSavedInput saved:
-                _snapshots.OnSaved(saved);
-                break;
-            case ErasureInput erasure:
-                _snapshots.Erasure.OnAsked(erasure);
-                break;
-            case SegmentsEndedInput ended:
-                _snapshots.Erasure.OnSegmentsEnded(ended);
-                break;
-            case ErasureEndedInput ended:
-                _snapshots.Erasure.OnEnded(ended);
-                break;
-            case LogReleasedInput released:
-                _persister.OnReleased(released.UpTo);
-                break;
-            case SnapshotLoadedInput loaded when BackupReader.IsForBackup(loaded.Request):
-                _backups.OnLoaded(loaded);
-                break;
-            case SnapshotGoneInput gone when BackupReader.IsForBackup(gone.Request):
-                _backups.OnSnapshotGone(gone.Request);
-                break;
-            case SnapshotLoadedInput loaded:
-                Core.OnSnapshotLoaded(loaded.Request, loaded.Data, loaded.IsLast, loaded.TotalBytes);
-                break;
-            case SnapshotGoneInput gone:
-                Core.OnSnapshotGone(gone.Request);
-                break;
-            case SnapshotPieceSavedInput saved:
-                Core.OnSnapshotPieceSaved(saved.Piece, saved.KeptUpTo);
-                break;
-            case SnapshotPieceFailedInput failed:
-                _relay.OnPieceFailed(failed);
-                break;
-            case SnapshotInstalledInput installed:
-                _applier.OnSnapshotInstalled(installed.State);
-                break;
-            case ContentsLoadedInput loaded:
-                _requests.OnLoaded(loaded.Contents);
-                break;
-            case LinkUpInput up:
-                _links.OnLinkUp(up);
-                break;
-            case LinkDownInput down:
-                _links.OnLinkDown(down.Server);
-                break;
-            case ProcessEndedInput ended:
-                _links.OnProcessEnded(ended);
-                break;
-            case PeerMetInput met:
-                _links.OnPeerMet(met.Peer, met.Address);
-                break;
-            case UnknownNodeInput stranger:
-                _version.OnUnknownNode(stranger);
-                break;
-            case AsideRemovedInput removed:
-                _bootstrap.SetAside.OnRemoved(removed);
-                break;
-            case DiskSpaceInput space:
-                _capacity.OnDiskSpace(space);
-                break;
-            case HeapPressureInput pressure:
-                _memory.OnPressure(pressure);
-                break;
-            case StopInput stop:
-                OnStop(stop.HandOver);
-                break;
-            case KillInput:
-                _context.End = ReplicaEnd.Stopped;
-                break;
-            default:
-                Invariant.Require(false, "every kind of input is handled");
-                break;
-        }
+        Dispatch(input);
     }
+
+    private Handled Dispatch(ReplicaInput input) => input switch
+    {
+        RequestInput { Request: PendingOperation operation } => Handled.By(_requests.Start, operation),
+        RequestInput { Request: PendingStreamPoll poll } => Handled.By(_requests.Start, poll),
+        RequestInput { Request: PendingChange change } => Handled.By(_membership.Start, change),
+        RequestInput { Request: PendingBackup backup } => Handled.By(_backups.Start, backup),
+        RequestInput { Request: var read } => Handled.By(StartRead, read),
+        PeerMessageInput peer => Handled.By(_messages.OnMessage, peer),
+        PeerBytesInput bytes => Handled.By(OnBytesFrom, bytes.From),
+        PersistedInput persisted => Handled.By(OnPersisted, persisted),
+        TickInput tick => Handled.By(OnTick, tick),
+        ClockInput now => Handled.By(_context.UpdateTime, now),
+        SkipTimeInput skip => Handled.By(_timer.SkipTo, skip.TimeMs),
+        RequestGoneInput { Request: PendingChange change } => Handled.By(_membership.Cancel, change),
+        RequestGoneInput { Request: PendingBackup backup } => Handled.By(_backups.Cancel, backup),
+        RequestGoneInput { Request: var request } => Handled.By(_requests.Cancel, request),
+        ApplyEntriesLoadedInput loaded => Handled.By(_applier.OnLoaded, loaded),
+        PeerEntriesLoadedInput loaded => Handled.By(Core.OnEntriesLoaded, loaded.Request, loaded.Entries),
+        SnapshotSavedInput saved => Handled.By(_snapshots.OnSaved, saved),
+        ErasureInput erasure => Handled.By(_snapshots.Erasure.OnAsked, erasure),
+        SegmentsEndedInput ended => Handled.By(_snapshots.Erasure.OnSegmentsEnded, ended),
+        ErasureEndedInput ended => Handled.By(_snapshots.Erasure.OnEnded, ended),
+        LogReleasedInput released => Handled.By(_persister.OnReleased, released.UpTo),
+        SnapshotLoadedInput loaded when BackupReader.IsForBackup(loaded.Request) => Handled.By(_backups.OnLoaded, loaded),
+        SnapshotGoneInput gone when BackupReader.IsForBackup(gone.Request) => Handled.By(_backups.OnSnapshotGone, gone.Request),
+        SnapshotLoadedInput loaded => Handled.By(OnSnapshotLoaded, loaded),
+        SnapshotGoneInput gone => Handled.By(Core.OnSnapshotGone, gone.Request),
+        SnapshotPieceSavedInput saved => Handled.By(Core.OnSnapshotPieceSaved, saved.Piece, saved.KeptUpTo),
+        SnapshotPieceFailedInput failed => Handled.By(_relay.OnPieceFailed, failed),
+        SnapshotInstalledInput installed => Handled.By(_applier.OnSnapshotInstalled, installed.State),
+        ContentsLoadedInput loaded => Handled.By(_requests.OnLoaded, loaded.Contents),
+        LinkUpInput up => Handled.By(_links.OnLinkUp, up),
+        LinkDownInput down => Handled.By(_links.OnLinkDown, down.Server),
+        ProcessEndedInput ended => Handled.By(_links.OnProcessEnded, ended),
+        PeerMetInput met => Handled.By(_links.OnPeerMet, met.Peer, met.Address),
+        UnknownNodeInput stranger => Handled.By(_version.OnUnknownNode, stranger),
+        AsideRemovedInput removed => Handled.By(_bootstrap.SetAside.OnRemoved, removed),
+        DiskSpaceInput space => Handled.By(_capacity.OnDiskSpace, space),
+        HeapPressureInput pressure => Handled.By(_memory.OnPressure, pressure),
+        StopInput stop => Handled.By(OnStop, stop.HandOver),
+        KillInput => Handled.By(OnKill),
+    };
+
+    private void StartRead(PendingRequest read)
+    {
+        _sender.StopLingering();
+        _reads.Start(read);
+    }
+
+    private void OnBytesFrom(ServerId peer)
+    {
+        Core.OnBytesFrom(peer);
+        _cutOff.OnBytesFrom(peer);
+    }
+
+    private void OnPersisted(PersistedInput persisted)
+    {
+        _snapshots.PaddingBytes = persisted.PaddingBytes;
+        _persister.OnPersisted(persisted.WriteId, persisted.AssuredBytes);
+    }
+
+    private void OnSnapshotLoaded(SnapshotLoadedInput loaded) =>
+        Core.OnSnapshotLoaded(loaded.Request, loaded.Data, loaded.IsLast, loaded.TotalBytes);
+
+    private void OnKill() => _context.End = ReplicaEnd.Stopped;
 }

@@ -3,13 +3,13 @@ namespace RaftMQ.Replica;
 /// <summary>
 /// An event that a replica handles. A replica depends only on its inputs, so they can be recorded and replayed.
 /// </summary>
-public abstract record ReplicaInput;
+public closed record ReplicaInput;
 
 /// <summary>
 /// An input from a client or an operator of this node. If a new replica starts in the same process, it gets the client inputs
 /// that the previous replica has not handled.
 /// </summary>
-public abstract record ClientInput : ReplicaInput;
+public closed record ClientInput : ReplicaInput;
 
 public sealed record RequestInput(PendingRequest Request) : ClientInput;
 
@@ -87,7 +87,7 @@ public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : 
 public sealed record PersistedInput(ulong WriteId, long PaddingBytes, int AssuredBytes) : ReplicaInput;
 
 /// <summary>The reply to a read of the disk. Each read gets exactly one reply.</summary>
-public abstract record ReadResultInput : ReplicaInput;
+public closed record ReadResultInput : ReplicaInput;
 
 /// <summary>The reply to a <see cref="PeerLoad"/>.</summary>
 /// <param name="Entries">The entries; none if the log no longer has them.</param>

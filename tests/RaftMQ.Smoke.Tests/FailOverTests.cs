@@ -143,7 +143,6 @@ public sealed class FailOverTests : IAsyncLifetime
     {
         EmbeddedNode killed = _broker.Leader;
         await killed.KillAsync();
-        await _broker.WaitUntilIdleAsync();
         _broker.Leader.ShouldNotBe(killed);
         return _broker.Leader;
     }

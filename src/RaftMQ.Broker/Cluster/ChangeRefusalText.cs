@@ -44,6 +44,5 @@ internal static class ChangeRefusalText
             + "see raftmq cluster status; ask again when one has caught up",
         TransferTimedOut =>
             "no node took over within an election timeout, and this node still leads; ask again, or name another node",
-        _ => refusal.ToString(),
     };
 }

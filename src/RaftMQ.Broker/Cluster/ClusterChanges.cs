@@ -59,7 +59,6 @@ internal sealed record ForwardedChange(string Kind, uint Node, string Client = "
             new("replace", member.Node.Value, member.ClientAddress, member.PeerAddress, leaves.Value),
         MemberMove move => new("move", move.Node.Value, move.ClientAddress, move.PeerAddress),
         MemberRemoval removal => new("remove", removal.Node.Value),
-        _ => throw new ArgumentException($"{change} cannot be passed on", nameof(change)),
     };
 
     /// <summary>The change; null if the kind is unknown or a field is invalid.</summary>

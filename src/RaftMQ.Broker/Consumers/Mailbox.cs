@@ -38,10 +38,10 @@ internal sealed class Mailbox : IDisposable
     }
 
     public void Post(IConsumer consumer, in Delivery delivery, ReadOnlyMemory<byte> payload) =>
-        Post(new Letter(consumer, delivery, payload), payload.Length);
+        Post(new Letter(new(consumer), delivery, payload), payload.Length);
 
     /// <param name="bytes">The memory that the action keeps.</param>
-    public void Post(Action action, int bytes = 0) => Post(new Letter(action, default, default), bytes);
+    public void Post(Action action, int bytes = 0) => Post(new Letter(new(action), default, default), bytes);
 
     public void Dispose() => _memory.Dispose();
 
@@ -80,7 +80,14 @@ internal sealed class Mailbox : IDisposable
 
         foreach (Letter letter in letters)
         {
-            Deliver(letter);
+            try
+            {
+                Deliver(letter);
+            }
+            catch (Exception error)
+            {
+                _client.Fail(error);
+            }
         }
 
         letters.Clear();
@@ -90,25 +97,21 @@ internal sealed class Mailbox : IDisposable
         }
     }
 
-    private void Deliver(in Letter letter)
+    private static Handled Deliver(in Letter letter) => letter.Receiver switch
     {
-        try
-        {
-            if (letter.Receiver is IConsumer consumer)
-            {
-                consumer.Deliver(letter.Delivery, letter.Payload);
-            }
-            else
-            {
-                ((Action)letter.Receiver)();
-            }
-        }
-        catch (Exception error)
-        {
-            _client.Fail(error);
-        }
+        IConsumer consumer => Deliver(consumer, letter),
+        Action action => Handled.By(action),
+    };
+
+    /// <summary>Needs no delegate, because it runs for each message.</summary>
+    private static Handled Deliver(IConsumer consumer, in Letter letter)
+    {
+        consumer.Deliver(letter.Delivery, letter.Payload);
+        return default;
     }
 
-    /// <param name="Receiver">An <see cref="IConsumer"/>, or an <see cref="Action"/>.</param>
-    private readonly record struct Letter(object Receiver, Delivery Delivery, ReadOnlyMemory<byte> Payload);
+    private readonly union Receiver(IConsumer, Action);
+
+    /// <summary>A struct with the fields of a delivery, so that a delivery allocates nothing.</summary>
+    private readonly record struct Letter(Receiver Receiver, Delivery Delivery, ReadOnlyMemory<byte> Payload);
 }

@@ -2,7 +2,7 @@ namespace RaftMQ.Consensus.Messages;
 
 /// <summary>A message between two servers. RaftMQ.Transport encodes it.</summary>
 /// <param name="Term">The sender's term. A pre-vote has the term of the planned election instead.</param>
-public abstract record RaftMessage(ServerId From, ServerId To, Term Term);
+public closed record RaftMessage(ServerId From, ServerId To, Term Term);
 
 /// <summary>A candidate asks for a vote (§5.2). A pre-vote asks whether the candidate would get the vote (thesis §9.6).</summary>
 /// <param name="Term">The term of the election. A pre-vote contains the next term and changes no server's term.</param>

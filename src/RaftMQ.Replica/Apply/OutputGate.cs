@@ -64,7 +64,7 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
         }
         else
         {
-            Hold(new HeldOutput(work));
+            Hold(new HeldOutput(new(work)));
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
         }
         else
         {
-            Hold(new HeldOutput(request) { Session = session });
+            Hold(new HeldOutput(new(request)) { Session = session });
         }
     }
 
@@ -98,7 +98,7 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
         }
         else
         {
-            Hold(new HeldOutput(reply) { Session = session });
+            Hold(new HeldOutput(new(reply)) { Session = session });
         }
     }
 
@@ -111,7 +111,7 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
         }
         else
         {
-            Hold(new HeldOutput(target) { Session = target.Session, Delivery = delivery, Content = content });
+            Hold(new HeldOutput(new(target)) { Session = target.Session, Delivery = delivery, Content = content });
         }
     }
 
@@ -124,7 +124,7 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
         }
         else
         {
-            Hold(new HeldOutput(notify) { Session = session });
+            Hold(new HeldOutput(new(notify)) { Session = session });
         }
     }
 
@@ -145,7 +145,7 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
         }
         else
         {
-            Hold(new HeldOutput(_appliedDefinitions));
+            Hold(new HeldOutput(new(_appliedDefinitions)));
         }
     }
 
@@ -182,7 +182,7 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
                 ports.Complete(request);
 
                 // Keep the place, so that the session of the request stops waiting at the commit.
-                next = next with { Output = null };
+                next = next with { Output = default };
             }
 
             if (next is { Output: not null } or { Session: not 0 })
@@ -210,37 +210,33 @@ internal sealed class OutputGate(ReplicaContext context, IReplicaPorts ports) : 
         }
     }
 
-    private void PassOn(in HeldOutput held)
+    private Handled PassOn(in HeldOutput held) => held.Output switch
     {
-        switch (held.Output)
-        {
-            case IDeliveryTarget target:
-                target.Deliver(held.Delivery, held.Content);
-                break;
-            case PendingRequest request:
-                ports.Complete(request);
-                break;
-            case DirectReply reply:
-                ports.Reply(reply);
-                break;
-            case Action notify:
-                notify();
-                break;
-            case Definitions definitions:
-                Definitions = definitions;
-                break;
-            case DiskWork work:
-                ports.AskDisk(work);
-                break;
-            default:
-                Invariant.Require(held.Output is null, "every kind of output is passed on");
-                break;
-        }
+        IDeliveryTarget target => Deliver(target, held),
+        PendingRequest request => Handled.By(ports.Complete, request),
+        DirectReply reply => Handled.By(PassOn, reply),
+        Action notify => Handled.By(notify),
+        Definitions definitions => Handled.By(PassOn, definitions),
+        DiskWork work => Handled.By(ports.AskDisk, work),
+        null => default,
+    };
+
+    private void PassOn(DirectReply reply) => ports.Reply(reply);
+
+    private void PassOn(Definitions definitions) => Definitions = definitions;
+
+    /// <summary>Needs no delegate, because it runs for each message.</summary>
+    private static Handled Deliver(IDeliveryTarget target, in HeldOutput held)
+    {
+        target.Deliver(held.Delivery, held.Content);
+        return default;
     }
 
+    private readonly union Output(IDeliveryTarget, PendingRequest, DirectReply, Action, Definitions, DiskWork);
+
     /// <summary>A struct with the fields of a delivery, so that a held delivery allocates nothing.</summary>
-    /// <param name="Output">One of the types in <see cref="PassOn"/>; null for a withdrawn result.</param>
-    private readonly record struct HeldOutput(object? Output)
+    /// <param name="Output">Null for a withdrawn result.</param>
+    private readonly record struct HeldOutput(Output Output)
     {
         /// <summary>The entry that must be committed first.</summary>
         public LogIndex Index { get; init; }

@@ -4,7 +4,7 @@ namespace RaftMQ.Replica.Disk;
 /// A request from a replica to its disk, or from one disk worker to the other. The <see cref="LogWorker"/> gets the log writes,
 /// and the <see cref="ReplicaDisk"/> gets everything else. Each worker does its work in order.
 /// </summary>
-public abstract record DiskWork
+public closed record DiskWork
 {
     /// <summary>Whether this work wakes the worker. If not, the work waits until other work wakes the worker.</summary>
     public virtual bool IsUrgent => true;

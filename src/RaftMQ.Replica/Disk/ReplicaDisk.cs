@@ -155,61 +155,50 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     /// <summary>Closes the files of snapshots that are being sent. The folder stays open.</summary>
     public void Dispose() => _transfers.Dispose();
 
-    private void Do(DiskWork item, List<DiskResult> results)
+    private Handled Do(DiskWork item, List<DiskResult> results) => item switch
     {
-        switch (item)
-        {
-            case SparesRequired required:
-                _requiredSpares = required.Count;
-                RequireSpares();
-                GiveSpares(results);
-                break;
-            case PeerLoad { Request: var load }:
-                bool stillExists = load.First >= Log.FirstIndex && load.Last <= Log.LastIndex;
-                results.Add(new PeerEntriesLoadedInput(load, stillExists ? Read(load.First, load.Last, load.MaxBytes) : default));
-                break;
-            case ApplyLoad load:
-                bool isReplaced = load.First < Log.FirstIndex;
-                results.Add(new ApplyEntriesLoadedInput(
-                    load.First, isReplaced ? default : Read(load.First, load.Last, load.MaxBytes)));
-                break;
-            case SnapshotSave save:
-                _early = save;
-                break;
-            case ErasureBegin:
-                _erasure.Begin();
-                break;
-            case SnapshotAwaited:
-                _upkeep.IsSnapshotUrgent = true;
-                break;
-            case SnapshotRead { Request: var load }:
-                results.Add(_transfers.Read(load));
-                break;
-            case SnapshotPieceWrite { Piece: var piece }:
-                Take(piece, results);
-                break;
-            case NextSnapshotSize size:
-                Log.SnapshotBytes = size.Bytes;
-                break;
-            case SnapshotsKept kept:
-                _transfers.Keep(kept.Snapshots);
-                break;
-            case OlderSnapshotDropped:
-                _upkeep.DropOlder();
-                break;
-            case SnapshotDropped:
-                _transfers.Drop();
-                break;
-            case AsideRemoval:
-                RemoveAside(results);
-                break;
-            case ContentLoad load:
-                results.Add(new ContentsLoadedInput(Read(load.Messages)));
-                break;
-            default:
-                Invariant.Require(false, "every kind of work is done");
-                break;
-        }
+        SparesRequired required => Handled.By(OnSparesRequired, required.Count, results),
+        PeerLoad load => Handled.By<DiskResult>(results.Add, Load(load.Request)),
+        ApplyLoad load => Handled.By<DiskResult>(results.Add, Load(load)),
+        SnapshotSave save => Handled.By(OnSnapshotSave, save),
+        ErasureBegin => Handled.By(_erasure.Begin),
+        SnapshotAwaited => Handled.By(OnSnapshotAwaited),
+        SnapshotRead { Request: var load } => Handled.By<DiskResult>(results.Add, _transfers.Read(load)),
+        SnapshotPieceWrite { Piece: var piece } => Handled.By(Take, piece, results),
+        NextSnapshotSize size => Handled.By(OnNextSnapshotSize, size.Bytes),
+        SnapshotsKept kept => Handled.By(_transfers.Keep, kept.Snapshots),
+        OlderSnapshotDropped => Handled.By(_upkeep.DropOlder),
+        SnapshotDropped => Handled.By(_transfers.Drop),
+        AsideRemoval => Handled.By(RemoveAside, results),
+        ContentLoad load => Handled.By<DiskResult>(results.Add, new ContentsLoadedInput(Read(load.Messages))),
+        LogWritten or LogReplaced => throw new InvariantViolatedException("a reply of the log's worker is never postponed"),
+        LogWrite or CommitHinted or SpareAdded or SegmentEndRequired or LogReplacement =>
+            throw new InvariantViolatedException("work for the log goes to the log's worker"),
+    };
+
+    private void OnSparesRequired(int count, List<DiskResult> results)
+    {
+        _requiredSpares = count;
+        RequireSpares();
+        GiveSpares(results);
+    }
+
+    private void OnSnapshotSave(SnapshotSave save) => _early = save;
+
+    private void OnSnapshotAwaited() => _upkeep.IsSnapshotUrgent = true;
+
+    private void OnNextSnapshotSize(long bytes) => Log.SnapshotBytes = bytes;
+
+    private PeerEntriesLoadedInput Load(LoadRequest load)
+    {
+        bool stillExists = load.First >= Log.FirstIndex && load.Last <= Log.LastIndex;
+        return new PeerEntriesLoadedInput(load, stillExists ? Read(load.First, load.Last, load.MaxBytes) : default);
+    }
+
+    private ApplyEntriesLoadedInput Load(ApplyLoad load)
+    {
+        bool isReplaced = load.First < Log.FirstIndex;
+        return new ApplyEntriesLoadedInput(load.First, isReplaced ? default : Read(load.First, load.Last, load.MaxBytes));
     }
 
     private void CheckForDamage()

@@ -4,12 +4,7 @@ namespace RaftMQ.Replica.Events;
 /// Something that happened to a replica and that an operator may want to know. The server turns it into a log line. The name of
 /// the type is the name of the event in JSON logs.
 /// </summary>
-public abstract record ReplicaEvent
-{
-    private protected ReplicaEvent()
-    {
-    }
-}
+public closed record ReplicaEvent;
 
 /// <summary>Reading the state for a request threw an exception. Only that request has failed.</summary>
 public sealed record ReadFailed(Exception Error) : ReplicaEvent;

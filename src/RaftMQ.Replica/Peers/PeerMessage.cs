@@ -4,7 +4,7 @@ namespace RaftMQ.Replica.Peers;
 /// A message between two nodes. The ids of sender and receiver include their incarnations. The transport adds the sender's
 /// cluster.
 /// </summary>
-public abstract record PeerMessage(ServerId From, ServerId To);
+public closed record PeerMessage(ServerId From, ServerId To);
 
 /// <summary>A message between the Raft cores of two nodes.</summary>
 public sealed record RaftPeerMessage(RaftMessage Message) : PeerMessage(Message.From, Message.To);

@@ -24,26 +24,24 @@ internal sealed class PeerMessageRouter(
         }
 
         bootstrap.OnMessage(message.From);
-        switch (message)
-        {
-            case RaftPeerMessage raft:
-                OnRaftMessage(raft.Message, input.AreBatchesReadable);
-                break;
-            case BatchMessage batch:
-                // The responses of this node may wait behind many batches.
-                context.Core.OnBytesFrom(message.From);
-                context.InvalidMessages.OnDropped(message.From.Node, intake.Receive(batch, input.AreBatchesReadable));
-                break;
-            case StatusReport report:
-                reports.OnReport(report);
-                break;
-            case UnroutableReport report:
-                unroutable.OnReport(report);
-                break;
-            default:
-                Invariant.Require(false, "every kind of peer message is handled");
-                break;
-        }
+        Dispatch(message, input.AreBatchesReadable);
+    }
+
+    private Handled Dispatch(PeerMessage message, bool areBatchesReadable) => message switch
+    {
+        RaftPeerMessage raft => Handled.By(OnRaftMessage, raft.Message, areBatchesReadable),
+        BatchMessage batch => Handled.By(OnBatch, batch, areBatchesReadable),
+        StatusReport report => Handled.By(reports.OnReport, report),
+        UnroutableReport report => Handled.By(unroutable.OnReport, report),
+        BootstrapMessage or PeerRpcMessage =>
+            throw new InvariantViolatedException("a first entry and a call between nodes are handled earlier"),
+    };
+
+    private void OnBatch(BatchMessage batch, bool isReadable)
+    {
+        // The responses of this node may wait behind many batches.
+        context.Core.OnBytesFrom(batch.From);
+        context.InvalidMessages.OnDropped(batch.From.Node, intake.Receive(batch, isReadable));
     }
 
     private void OnRaftMessage(RaftMessage message, bool areBatchesReadable)

@@ -1,12 +1,7 @@
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>Why a change of the cluster is not possible. The broker turns the refusal into a message for the user.</summary>
-public abstract record ChangeRefusal
-{
-    private protected ChangeRefusal()
-    {
-    }
-}
+public closed record ChangeRefusal;
 
 /// <summary>Another member has one of the requested addresses.</summary>
 public sealed record AddressInUse(NodeId Node, string PeerAddress, string ClientAddress) : ChangeRefusal;

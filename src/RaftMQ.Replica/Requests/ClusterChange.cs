@@ -4,12 +4,7 @@ namespace RaftMQ.Replica.Requests;
 /// A change of the members or of the leader. <c>ToString</c> describes it in the words of the command line. Changes are
 /// idempotent, except for a transfer without a target.
 /// </summary>
-public abstract record ClusterChange
-{
-    private protected ClusterChange()
-    {
-    }
-}
+public closed record ClusterChange;
 
 /// <summary>Transfers leadership to another voter (thesis §3.10).</summary>
 /// <param name="To">The voter; null for the one with the most complete log.</param>

@@ -1,12 +1,8 @@
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>A change of the members that an operator requests.</summary>
-public abstract record MembershipChange : ClusterChange
+public closed record MembershipChange : ClusterChange
 {
-    private protected MembershipChange()
-    {
-    }
-
     /// <summary>Returns the first configuration to propose for this change.</summary>
     /// <param name="now">The current configuration, committed and not joint.</param>
     /// <returns>

@@ -14,7 +14,7 @@ public sealed class LogUpdate
     internal int BytesLeft { get; set; }
 }
 
-internal abstract record LogChange;
+internal closed record LogChange;
 
 /// <summary>Consecutive entries of one term were written to one segment.</summary>
 internal sealed record EntriesWritten(IndexPoint Place, Term Term) : LogChange

@@ -174,22 +174,7 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         foreach (LogChange change in update.Changes)
         {
-            switch (change)
-            {
-                case EntriesWritten written:
-                    _state.Append(written);
-                    break;
-                case EntriesTruncated truncated:
-                    _state.TruncateFrom(truncated.From, truncated.Segment);
-                    break;
-                case SegmentBegun begun:
-                    _state.Segments.Add(begun.Header);
-                    _spares.OnUsed();
-                    break;
-                default:
-                    Invariant.Require(false, "every kind of change is applied");
-                    break;
-            }
+            Apply(change);
         }
 
         _bytesLeft = update.BytesLeft;
@@ -303,5 +288,18 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         _hasFailed = true;
         return new StorageFailedException(cause.Message, cause);
+    }
+
+    private Handled Apply(LogChange change) => change switch
+    {
+        EntriesWritten written => Handled.By(_state.Append, written),
+        EntriesTruncated truncated => Handled.By(_state.TruncateFrom, truncated.From, truncated.Segment),
+        SegmentBegun begun => Handled.By(OnSegmentBegun, begun.Header),
+    };
+
+    private void OnSegmentBegun(SegmentHeader header)
+    {
+        _state.Segments.Add(header);
+        _spares.OnUsed();
     }
 }

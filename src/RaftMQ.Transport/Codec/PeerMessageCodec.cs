@@ -27,7 +27,6 @@ internal static class PeerMessageCodec
         PeerRpcMessage => FrameType.PeerRpc,
         UnroutableReport => FrameType.UnroutableReport,
         BootstrapMessage => FrameType.BootstrapMessage,
-        _ => throw new ArgumentException($"there is no frame type for {message.GetType().Name}", nameof(message)),
     };
 
     /// <summary>The exact size of the body in bytes.</summary>
@@ -48,7 +47,6 @@ internal static class PeerMessageCodec
         PeerRpcMessage rpc => sizeof(ulong) + 1 + sizeof(uint) + (long)rpc.Body.Length,
         UnroutableReport => 2 * sizeof(uint),
         BootstrapMessage bootstrap => sizeof(ulong) + (long)EntryCodec.Size(bootstrap.Entry),
-        _ => throw new ArgumentException($"there is no frame type for {message.GetType().Name}", nameof(message)),
     };
 
     /// <summary>

@@ -2,6 +2,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Histories;
 using RaftMQ.Simulation.Model;
 

@@ -6,6 +6,7 @@ using RabbitMQ.Client;
 using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Node;
+using RaftMQ.Replica.Peers;
 
 namespace RaftMQ.Integration.Tests.Http.Cluster;
 

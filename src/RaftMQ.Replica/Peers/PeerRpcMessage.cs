@@ -1,4 +1,4 @@
-namespace RaftMQ.Node;
+namespace RaftMQ.Replica.Peers;
 
 /// <summary>A question to another node, or the reply. The replica never sees these messages.</summary>
 /// <param name="Number">The id of the question. The reply repeats the id.</param>
