@@ -19,7 +19,7 @@ public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : 
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Policy.ToString(), VirtualHost);
 
-    RequestResult IOperation.Execute(RequestRules rules) => rules.Hosts.Execute(this);
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Policies.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {

@@ -31,7 +31,7 @@ public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
     AuditedChange IOperation.ChangeOf(in RequestResult result) =>
         new($"{Policy.Name} for {Policy.Pattern}: {Policy.Settings}", Policy.VirtualHost);
 
-    RequestResult IOperation.Execute(RequestRules rules) => rules.Hosts.Execute(this);
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Policies.Execute(this);
 
     void IOperation.Write(PayloadWriter writer) => Policy.Write(writer);
 

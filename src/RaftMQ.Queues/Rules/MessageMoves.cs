@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Rules;
 /// and a consumer's count of held messages is always right.
 /// </summary>
 internal sealed class MessageMoves(
-    EngineState state, RequestScope scope, DeadLetters deadLetters, Grouping grouping, PrefetchSharing sharing,
+    EngineState state, RequestScope scope, DeadLettering deadLetters, Grouping grouping, PrefetchSharing sharing,
     WaitingLists waiting, Trashing trashing, RoutineDrops routineDrops, Unpacking unpacking)
 {
     /// <summary>

@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Rules;
 /// and <see cref="ChangeMessage"/>, which does the same for one message.
 /// </summary>
 internal sealed class Purging(
-    EngineState state, RequestScope scope, MessageMoves moves, DeadLetters deadLetters, QueueChanges queues, Trashing trashing,
+    EngineState state, RequestScope scope, MessageMoves moves, DeadLettering deadLetters, QueueChanges queues, Trashing trashing,
     Unpacking unpacking)
 {
     private enum Treatment

@@ -12,7 +12,7 @@ internal sealed class RequestRules
     private readonly Dispatcher _dispatcher;
     private readonly Packing _packing;
     private readonly Router _router;
-    private readonly DeadLetters _deadLetters;
+    private readonly DeadLettering _deadLetters;
 
     public RequestRules(EngineState state, RequestScope scope)
     {
@@ -25,7 +25,7 @@ internal sealed class RequestRules
         var deduplication = new Deduplication(state, scope);
         var lastValues = new LastValues(state, scope);
         var recipients = new Recipients(state, scope, arrivals);
-        _deadLetters = new DeadLetters(state, scope, _router, space, arrivals, deduplication, waiting, lastValues, recipients);
+        _deadLetters = new DeadLettering(state, scope, _router, space, arrivals, deduplication, waiting, lastValues, recipients);
         var sharing = new PrefetchSharing(state, scope);
         Trashing = new Trashing(state, scope);
         var routineDrops = new RoutineDrops(state, scope, Trashing);
@@ -50,7 +50,8 @@ internal sealed class RequestRules
         Topology = new TopologyChanges(state, scope, removal, arrivals, definitions);
         state.Topology.OnDeleted = Topology.OnDeleted;
         Accounts = new AccountChanges(state, scope);
-        Hosts = new HostAndPolicyChanges(state, scope, Accounts, cleanup, Trashing, definitions);
+        Hosts = new HostChanges(state, scope, Accounts, cleanup, Trashing, definitions);
+        Policies = new PolicyChanges(state, scope, Trashing);
         Transactions = new Transactions(state, scope, Settling, Publishing, space);
         Purging = new Purging(state, scope, Moves, _deadLetters, Queues, Trashing, unpacking);
         Claims = new Claims(state, scope, Subscribing, Settling, removal, wills);
@@ -84,7 +85,9 @@ internal sealed class RequestRules
 
     public TopologyChanges Topology { get; }
 
-    public HostAndPolicyChanges Hosts { get; }
+    public HostChanges Hosts { get; }
+
+    public PolicyChanges Policies { get; }
 
     public AccountChanges Accounts { get; }
 

@@ -240,18 +240,18 @@ public sealed class FootprintTests
         long before = GC.GetTotalMemory(forceFullCollection: true) - _engine.MemoryBytes;
 
         ShouldFit("keys in one queue", (_, name) => Keyed(Name(0), name));
-        ShouldFit("sessions", (id, name) => Mqtt.Connect(name, id, prefetch: 0) with { MaxMessages = 1_000 + id });
-        ShouldFit("wills", (id, name) => Mqtt.Connect(name, Sessions + id, prefetch: 0) with
+        ShouldFit("sessions", (id, name) => MqttRequests.Connect(name, id, prefetch: 0) with { MaxMessages = 1_000 + id });
+        ShouldFit("wills", (id, name) => MqttRequests.Connect(name, Sessions + id, prefetch: 0) with
         {
-            Will = Mqtt.Retained(name, "w"),
+            Will = MqttRequests.Retained(name, "w"),
             MaxMessages = 1_000 + id,
         });
-        ShouldFit("filters", (id, name) => Mqtt.Filter(name, Sessions + id, $"{name}/+"));
-        ShouldFit("shared subscriptions", (id, name) => Mqtt.Filter(name, Sessions + id, $"$share/{name}/none"));
-        ShouldFit("packet ids", (id, _) => Mqtt.Message("none/x/y", "") with { Session = Sessions + id, PacketId = 1 });
-        ShouldFit("retained messages", (_, name) => Mqtt.Retained($"{name}/a", "m"));
+        ShouldFit("filters", (id, name) => MqttRequests.Filter(name, Sessions + id, $"{name}/+"));
+        ShouldFit("shared subscriptions", (id, name) => MqttRequests.Filter(name, Sessions + id, $"$share/{name}/none"));
+        ShouldFit("packet ids", (id, _) => MqttRequests.Message("none/x/y", "") with { Session = Sessions + id, PacketId = 1 });
+        ShouldFit("retained messages", (_, name) => MqttRequests.Retained($"{name}/a", "m"));
         ShouldFit("copies", (id, name) => new CopyRetained(Sessions + id, Utf8Text.Of($"{name}/+"), long.MaxValue));
-        ShouldFit("scans", (id, name) => Mqtt.Filter(name, Sessions + id, $"{name}/+") with { Retained = RetainHandling.Always });
+        ShouldFit("scans", (id, name) => MqttRequests.Filter(name, Sessions + id, $"{name}/+") with { Retained = RetainHandling.Always });
         ShouldFit("scanned copies", (id, _) => new ScanRetained(Sessions + id));
         ShouldFit(
             "queues with one key",

@@ -7,7 +7,7 @@ using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
 using RaftMQ.Queues.Views;
-using static RaftMQ.Queues.Tests.Rules.Mqtt;
+using static RaftMQ.Queues.Tests.Rules.MqttRequests;
 
 namespace RaftMQ.Queues.Tests.Rules;
 

@@ -94,19 +94,19 @@ public sealed class ImportsTests
     [Fact]
     public void An_imported_retained_message_reaches_no_subscriber_and_replaces_only_an_older_one()
     {
-        _test.Do(Mqtt.Retained("newer", "of the target"));
-        _test.Do(Mqtt.Retained("older", "of the target"));
-        _test.Do(Mqtt.Connect("d", 1));
-        _test.Do(Mqtt.Filter("d", 1, "#"));
+        _test.Do(MqttRequests.Retained("newer", "of the target"));
+        _test.Do(MqttRequests.Retained("older", "of the target"));
+        _test.Do(MqttRequests.Connect("d", 1));
+        _test.Do(MqttRequests.Filter("d", 1, "#"));
         _test.Wait(10);
 
         _test.Do(new ImportMessages(MqttQueues.RetainedOf(0), [Retained("newer", ageMs: 11), Retained("older", ageMs: 9)]));
 
         _test.Bodies(MqttQueues.RetainedOf(0)).ShouldBe(["of the target", "older"]);
-        _test.Bodies(Mqtt.QueueOf("d")).ShouldBeEmpty();
+        _test.Bodies(MqttRequests.QueueOf("d")).ShouldBeEmpty();
 
         ExportedMessage Retained(string topic, long ageMs) =>
-            new(Mqtt.Message(topic, topic).Content, MessageState.Ready) { PublishedDateMs = _test.Now - ageMs };
+            new(MqttRequests.Message(topic, topic).Content, MessageState.Ready) { PublishedDateMs = _test.Now - ageMs };
     }
 
     [Fact]

@@ -99,15 +99,15 @@ public sealed class ReplacementsTests
     [Fact]
     public void A_key_does_not_find_a_message_that_a_session_must_resend()
     {
-        _test.Do(Mqtt.Connect("d", 1));
-        _test.Do(Mqtt.Filter("d", 1, "t"));
-        _test.Do(Mqtt.Message("t", "sent") with { Key = Key });
+        _test.Do(MqttRequests.Connect("d", 1));
+        _test.Do(MqttRequests.Filter("d", 1, "t"));
+        _test.Do(MqttRequests.Message("t", "sent") with { Key = Key });
         _test.Do(new EndSession(1));
-        _test.Do(Mqtt.Message("t", "unsent") with { Key = Key });
+        _test.Do(MqttRequests.Message("t", "unsent") with { Key = Key });
 
-        _test.Do(Mqtt.Message("t", "new") with { Key = Key });
+        _test.Do(MqttRequests.Message("t", "new") with { Key = Key });
 
-        _test.Bodies(Mqtt.QueueOf("d")).ShouldBe(["sent", "new"]);
+        _test.Bodies(MqttRequests.QueueOf("d")).ShouldBe(["sent", "new"]);
     }
 
     private static Publish Keyed(string body) => TestEngine.Message("q", body) with { Key = Key };

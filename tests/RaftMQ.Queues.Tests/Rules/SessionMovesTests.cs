@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Tests.Rules;
 /// <summary>MQTT sessions that come from another cluster, or have gone there.</summary>
 public sealed class SessionMovesTests
 {
-    private static readonly QueueName Queue = Mqtt.QueueOf("d");
+    private static readonly QueueName Queue = MqttRequests.QueueOf("d");
     private static readonly Utf8Text Attempt = Utf8Text.Of("attempt");
 
     private readonly TestEngine _test = new();
@@ -34,7 +34,7 @@ public sealed class SessionMovesTests
 
         Import(Exported.Bookmark, 9, 12);
 
-        _test.Do(Mqtt.Connect("d", 1)).Claimed.IsResumed.ShouldBeTrue();
+        _test.Do(MqttRequests.Connect("d", 1)).Claimed.IsResumed.ShouldBeTrue();
         _test.Delivered().ShouldBe(["7", "9", "12"]);
         _test.Results.Deliveries.Select(delivery => (int)SettlePackets.PacketIdOf(delivery.Position)).ShouldBe([7, 9, 50]);
     }
@@ -45,7 +45,7 @@ public sealed class SessionMovesTests
         Step(SessionStep.Begin);
         Import(Attempt, 7);
 
-        _test.Do(Mqtt.Connect("d", 1)).Claimed.IsResumed.ShouldBeFalse();
+        _test.Do(MqttRequests.Connect("d", 1)).Claimed.IsResumed.ShouldBeFalse();
 
         Refusal[] refusals = [Import(Attempt, 8).Refusal, Step(SessionStep.Complete).Refusal, Step(SessionStep.Begin).Refusal];
         refusals.ShouldAllBe(refusal => refusal == Refusal.Locked);
@@ -69,10 +69,10 @@ public sealed class SessionMovesTests
     [Fact]
     public void A_session_stays_at_its_source_if_its_client_has_returned_since_the_export()
     {
-        _test.Do(Mqtt.Connect("d", 1));
+        _test.Do(MqttRequests.Connect("d", 1));
         _test.Do(new EndSession(1));
         SessionVersion exported = Session.Version;
-        _test.Do(Mqtt.Connect("d", 2));
+        _test.Do(MqttRequests.Connect("d", 2));
         _test.Do(new EndSession(2));
 
         _test.Do(new RemoveSession(Queue, exported, []) { Deletes = true }).Refusal.ShouldBe(Refusal.InUse);
@@ -84,10 +84,10 @@ public sealed class SessionMovesTests
     [Fact]
     public void The_last_member_of_a_shared_subscription_stays_until_its_messages_have_left()
     {
-        _test.Do(Mqtt.Connect("d", 1));
-        _test.Do(Mqtt.Filter("d", 1, "$share/g/t"));
+        _test.Do(MqttRequests.Connect("d", 1));
+        _test.Do(MqttRequests.Filter("d", 1, "$share/g/t"));
         _test.Do(new EndSession(1));
-        _test.Do(Mqtt.Message("t", "m"));
+        _test.Do(MqttRequests.Message("t", "m"));
         var removal = new RemoveSession(Queue, Session.Version, []) { Deletes = true };
 
         _test.Do(removal);
@@ -109,13 +109,13 @@ public sealed class SessionMovesTests
         Step(SessionStep.Complete);
         foreach (string topic in (string[])["a", "b", "c"])
         {
-            var retained = new ExportedMessage(Mqtt.Message(topic, topic).Content, MessageState.Ready);
+            var retained = new ExportedMessage(MqttRequests.Message(topic, topic).Content, MessageState.Ready);
             _test.Do(new ImportMessages(MqttQueues.RetainedOf(0), [retained])).Imported.Messages.ShouldBe(1);
         }
 
         Session.Export(bookmark: default).Scans.ShouldBe(owed.Scans);
 
-        _test.Do(Mqtt.Connect("d", 1));
+        _test.Do(MqttRequests.Connect("d", 1));
         _test.Do(new ScanRetained(1));
 
         _test.Delivered().ShouldBe(["b", "c"]);
@@ -132,7 +132,7 @@ public sealed class SessionMovesTests
         _test.Do(new ImportSession(Queue, SessionStep.Add, Attempt, subscribed));
         Step(SessionStep.Complete);
 
-        _test.Do(Mqtt.Message("a", "m"));
+        _test.Do(MqttRequests.Message("a", "m"));
 
         (Session.Messages, Session.Scalars.IsOfStoredUser).ShouldBe((messages, hadAccount));
     }

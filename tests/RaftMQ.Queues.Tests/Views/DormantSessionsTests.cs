@@ -2,7 +2,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Views;
-using static RaftMQ.Queues.Tests.Rules.Mqtt;
+using static RaftMQ.Queues.Tests.Rules.MqttRequests;
 
 namespace RaftMQ.Queues.Tests.Views;
 

@@ -10,7 +10,7 @@ using RaftMQ.Queues.Views;
 namespace RaftMQ.Queues.Tests.Rules;
 
 /// <summary>What happens to dead-lettered messages.</summary>
-public sealed class DeadLettersTests
+public sealed class DeadLetteringTests
 {
     private readonly TestEngine _engine = new();
 

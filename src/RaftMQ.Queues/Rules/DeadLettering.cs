@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.Rules;
 /// Routes stored messages: dead letters to the dead-letter target of their queue, and the due messages of a delay queue through
 /// its exchange (src/RaftMQ.Queues/README.md#delayed-exchanges).
 /// </summary>
-internal sealed class DeadLetters(
+internal sealed class DeadLettering(
     EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication,
     WaitingLists waiting, LastValues lastValues, Recipients recipients)
 {

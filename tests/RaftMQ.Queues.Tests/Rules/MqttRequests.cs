@@ -8,7 +8,7 @@ using RaftMQ.Queues.Views;
 namespace RaftMQ.Queues.Tests.Rules;
 
 /// <summary>The requests of MQTT connections. The consumer of a connection has the id of its session.</summary>
-internal static class Mqtt
+internal static class MqttRequests
 {
     private static readonly FieldTable OfDevice = FieldTable.Of([new("x-mqtt-client-id", "device")]);
 
