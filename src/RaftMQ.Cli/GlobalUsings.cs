@@ -40,6 +40,7 @@ global using RaftMQ.Monitoring.Status;
 global using RaftMQ.Node;
 global using RaftMQ.Queues;
 global using RaftMQ.Queues.Entries;
+global using RaftMQ.Queues.Exchanges;
 global using RaftMQ.Queues.Settings;
 global using RaftMQ.Replica.Disk;
 global using RaftMQ.Server;

@@ -9,7 +9,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Embedded.Idle;
 using RaftMQ.Monitoring;
 using RaftMQ.Node;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Server;

@@ -96,7 +96,7 @@ public sealed partial class QueueEngine
     public long MessageBytes => Used(Resource.Bytes);
 
     /// <summary>
-    /// How many idempotency keys are in memory. Expired keys count until an <see cref="Operations.AdvanceTime"/> removes them.
+    /// How many idempotency keys are in memory. Expired keys count until an <see cref="AdvanceTime"/> removes them.
     /// </summary>
     public int RequestKeyCount => (int)_state.Memory.RequestKeys.Items;
 
@@ -122,7 +122,7 @@ public sealed partial class QueueEngine
     public ulong StateHash => _hash.Update();
 
     /// <summary>
-    /// The log time at which the leader should propose the next <see cref="Operations.AdvanceTime"/>, in milliseconds. 0 means at
+    /// The log time at which the leader should propose the next <see cref="AdvanceTime"/>, in milliseconds. 0 means at
     /// once; <see cref="long.MaxValue"/> means that nothing is due.
     /// </summary>
     public long NextAdvanceMs => IsCleaningUp || Packing.IsDue(_state) ? 0

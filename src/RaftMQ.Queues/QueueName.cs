@@ -11,7 +11,7 @@ public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualH
     /// <summary>
     /// Whether this is the name of a <em>delay queue</em>: the hidden queue with the messages that wait in the delayed exchange
     /// of the same name (src/RaftMQ.Queues/README.md#delayed-exchanges). Such a name also stands for the exchange itself. Only
-    /// <see cref="Operations.ChangeMessage"/> and <see cref="Operations.MuteWarnings"/> encode this flag.
+    /// <see cref="ChangeMessage"/> and <see cref="MuteWarnings"/> encode this flag.
     /// </summary>
     public bool IsOfExchange { get; init; }
 

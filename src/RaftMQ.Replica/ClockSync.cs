@@ -41,10 +41,10 @@ internal sealed class ClockSync(ReplicaContext context)
     /// <summary>The step that the wall clocks have made, and that the calendar does not have yet.</summary>
     private ClockStep? _seen;
 
-    /// <inheritdoc cref="Queues.Operations.AdvanceTime.ServingSinceMs"/>
+    /// <inheritdoc cref="Queues.Apply.AdvanceTime.ServingSinceMs"/>
     public long ServingSinceMs { get; private set; }
 
-    /// <inheritdoc cref="Queues.Operations.AdvanceTime.OutageMs"/>
+    /// <inheritdoc cref="Queues.Apply.AdvanceTime.OutageMs"/>
     public long OutageMs => HasOfflineSessions ? Math.Max(0, ServingSinceMs - _outageFromMs ?? 0) : 0;
 
     /// <summary>

@@ -1,8 +1,8 @@
 using RaftMQ.Node.Limits;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node.Tests;

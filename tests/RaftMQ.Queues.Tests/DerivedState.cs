@@ -1,6 +1,10 @@
+using RaftMQ.Queues.Blocks;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.State;
+using RaftMQ.Queues.Trash;
 
 namespace RaftMQ.Queues.Tests;
 

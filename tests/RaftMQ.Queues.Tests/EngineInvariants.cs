@@ -1,12 +1,16 @@
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
+using RaftMQ.Queues.Trash;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Simulation.Invariants;
 
 namespace RaftMQ.Queues.Tests;

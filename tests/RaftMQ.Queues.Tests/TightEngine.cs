@@ -1,12 +1,12 @@
 using System.Text;
+using RaftMQ.Queues.Blocks;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
+using RaftMQ.Queues.Publishes;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests;
 
 /// <summary>Steps of tests near the limit of the memory. The engine checks its promises after each entry.</summary>
 internal static class TightEngine

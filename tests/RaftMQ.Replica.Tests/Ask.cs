@@ -1,9 +1,9 @@
 using System.Text;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 

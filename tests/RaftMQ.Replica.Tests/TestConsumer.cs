@@ -1,7 +1,7 @@
 using System.Text;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Requests;

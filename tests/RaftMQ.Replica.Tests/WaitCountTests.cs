@@ -1,5 +1,6 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;

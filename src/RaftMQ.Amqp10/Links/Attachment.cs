@@ -1,7 +1,7 @@
 using RaftMQ.Amqp10.Filters;
 using RaftMQ.Broker.Queues;
 using RaftMQ.Broker.Streams;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Administration;
 
 namespace RaftMQ.Amqp10.Links;
 

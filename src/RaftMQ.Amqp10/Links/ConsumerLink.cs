@@ -1,5 +1,5 @@
 using RaftMQ.Broker.Streams;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Administration;
 
 namespace RaftMQ.Amqp10.Links;
 

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Views;
-
 namespace RaftMQ.Amqp10.Links;
 
 /// <summary>

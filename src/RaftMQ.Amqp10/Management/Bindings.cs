@@ -1,6 +1,6 @@
 using System.Globalization;
 using RaftMQ.Broker.Exchanges;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Exchanges;
 
 namespace RaftMQ.Amqp10.Management;
 

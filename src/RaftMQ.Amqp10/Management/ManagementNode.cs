@@ -1,7 +1,8 @@
 using RaftMQ.Broker.Exchanges;
 using RaftMQ.Broker.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
 using static System.Net.HttpStatusCode;
 using Status = System.Net.HttpStatusCode;
 

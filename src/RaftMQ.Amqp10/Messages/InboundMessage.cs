@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Unicode;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 
 namespace RaftMQ.Amqp10.Messages;
 

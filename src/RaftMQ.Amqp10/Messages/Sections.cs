@@ -224,7 +224,7 @@ internal static class Names
     public static readonly byte[] MessageId = [.. "x-message-id"u8];
     public static readonly byte[] CorrelationId = Encoding.ASCII.GetBytes(NodeHeaders.CorrelationId);
     public static readonly byte[] ResponseTopic = Encoding.ASCII.GetBytes(NodeHeaders.ResponseTopic);
-    public static readonly byte[] Group = Encoding.ASCII.GetBytes(Queues.Messages.MessageGroup.Header);
+    public static readonly byte[] Group = Encoding.ASCII.GetBytes(Queues.Groups.MessageGroup.Header);
 
     public static ReadOnlySpan<byte> UuidPrefix => "urn:uuid:"u8;
 }

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Routing;
-
 namespace RaftMQ.Broker.Messages;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Routing;
-
 namespace RaftMQ.Broker.Messages;
 
 /// <param name="Next">Where the next page begins; null on the last page.</param>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Policies;
-
 namespace RaftMQ.Broker.Policies;
 
 public sealed class PolicySession(BrokerSession session)

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Routing;
-
 namespace RaftMQ.Broker.Queues;
 
 public sealed class QueueSession(BrokerSession session)

@@ -1,5 +1,4 @@
 using RaftMQ.Queues.Patterns;
-using RaftMQ.Queues.Routing;
 
 namespace RaftMQ.Broker.Security;
 

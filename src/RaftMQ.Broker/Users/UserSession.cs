@@ -1,5 +1,4 @@
 using RaftMQ.Broker.VirtualHosts;
-using RaftMQ.Queues.Routing;
 
 namespace RaftMQ.Broker.Users;
 

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Policies;
-
 namespace RaftMQ.Broker.VirtualHosts;
 
 /// <summary>The virtual hosts, their limits and their definitions, as one client may use them.</summary>

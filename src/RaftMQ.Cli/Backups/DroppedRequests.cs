@@ -1,4 +1,6 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Cli.Backups;

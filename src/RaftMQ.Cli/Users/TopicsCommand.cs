@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Cli.Users;

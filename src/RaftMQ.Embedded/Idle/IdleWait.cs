@@ -4,7 +4,7 @@ using RaftMQ.Broker.Streams;
 using RaftMQ.Contracts;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 
 namespace RaftMQ.Embedded.Idle;
 

@@ -1,5 +1,5 @@
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Routing;
 
 namespace RaftMQ.Migration.Exports;
 

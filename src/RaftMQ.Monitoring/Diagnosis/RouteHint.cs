@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Routing;
 
 namespace RaftMQ.Monitoring.Diagnosis;

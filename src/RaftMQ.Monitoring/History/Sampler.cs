@@ -1,5 +1,3 @@
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Monitoring.History;
 
 /// <summary>

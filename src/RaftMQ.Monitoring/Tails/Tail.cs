@@ -1,7 +1,7 @@
 using System.Text.Unicode;
 using System.Threading.Channels;
 using RaftMQ.Broker.Messages;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 
 namespace RaftMQ.Monitoring.Tails;
 

@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 
 namespace RaftMQ.Monitoring.Tails;
 

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>
 /// Deletes, redrives or moves one message that no client holds. In a delayed exchange, a redrive makes the message due now.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>
 /// Sets or removes overrides of a queue. Messages stay where they are, unless the queue exceeds a new limit and drops the oldest

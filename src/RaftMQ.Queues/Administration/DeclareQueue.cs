@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>
 /// Creates a queue. If the queue exists with an equivalent declaration, nothing changes, but the queue counts as used. A

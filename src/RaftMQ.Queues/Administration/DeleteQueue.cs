@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>Deletes a queue with all its messages, and ends its consumers.</summary>
 /// <param name="Session">The id of the requesting session within the sender's run; 0 for none.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>
 /// Stops or resumes the deliveries of a queue. The pause is no setting, so that exported definitions do not have it.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>
 /// Removes the messages of a queue that wait for delivery: ready, delayed and isolated messages (see

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>
 /// Executes <see cref="PurgeQueue"/> and <see cref="RedriveQueue"/>, for a bounded number of messages per request,

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Administration;
 
 internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueRemoval removal, Trashing trashing)
 {

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>The state of a queue at one moment.</summary>
 /// <param name="Id">The id of the queue. A queue that is deleted and declared again gets a new id.</param>
@@ -18,12 +18,12 @@ public sealed record QueueInfo(
 
     public QueueDeclaration Declaration => Layers.Declaration;
 
-    /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
+    /// <inheritdoc cref="DeclareQueue.OwningUser"/>
     public ulong OwningUser { get; init; }
 
     public QueueRole Role { get; init; }
 
-    /// <summary>See <see cref="Operations.PauseQueue"/>.</summary>
+    /// <summary>See <see cref="PauseQueue"/>.</summary>
     public bool IsPaused { get; init; }
 
     /// <summary>The name of the policy that applies to the queue; null for none.</summary>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>
 /// Deletes queues. The collections of messages are dropped or moved to the trash as a whole, in constant time.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Administration;
 
 /// <summary>
 /// Returns parked messages to their positions and resets their failure counts. With <see cref="ToSource"/>, sends the dead

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// Handles the deadlines that have passed at the log time of the entry, such as expired leases and messages. Also continues work

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// Serves queues: delivers messages to consumers, then drops or dead-letters messages over the length limit. Each queue that a

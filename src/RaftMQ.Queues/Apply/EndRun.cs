@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// Ends a run: its later batches are skipped, its consumers return their messages, and its exclusive queues are deleted.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// The operation of a request. <see cref="Request.Encode"/> writes it, and <see cref="Request.ReadOperation"/> reads it. No

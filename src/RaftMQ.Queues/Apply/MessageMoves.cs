@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// Moves messages between the ready state and their holders. All rules use these methods, so a message is never in two places,

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>The last run of a node. A run is one life of the node's process, until the run is ended.</summary>
 /// <param name="Id">The id of the run; unique in the cluster, from 1.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// Opens a run of a node and ends the previous run, if <paramref name="Former"/> is still the last run of that node.

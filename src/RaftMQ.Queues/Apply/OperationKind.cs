@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>The operations. The numbers are part of the log format.</summary>
 public enum OperationKind : byte

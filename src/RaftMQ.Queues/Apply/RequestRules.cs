@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// Executes requests. Each operation calls its own rule. A rule first checks the request without changing anything, and then
@@ -50,7 +50,7 @@ internal sealed class RequestRules
         Topology = new TopologyChanges(state, scope, removal, arrivals, definitions);
         state.Topology.OnDeleted = Topology.OnDeleted;
         Accounts = new AccountChanges(state, scope);
-        Hosts = new HostChanges(state, scope, Accounts, cleanup, Trashing, definitions);
+        Hosts = new HostChanges(state, scope, Accounts, cleanup, definitions);
         Policies = new PolicyChanges(state, scope, Trashing);
         Transactions = new Transactions(state, scope, Settling, Publishing, space);
         Purging = new Purging(state, scope, Moves, _deadLetters, Queues, Trashing, unpacking);

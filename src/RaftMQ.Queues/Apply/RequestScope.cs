@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>The context of the current request: its run, its budgets, its results and the queues that it changed.</summary>
 internal sealed class RequestScope

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>The last run of each node that has ever been in the cluster.</summary>
 internal sealed class RunTable

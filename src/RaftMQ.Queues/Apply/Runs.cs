@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Apply;
 
 internal sealed class Runs(EngineState state, RequestScope scope, Subscribing subscribing, QueueRemoval removal, Claims claims)
 {

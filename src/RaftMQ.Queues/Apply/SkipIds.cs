@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// The first entry after a restore. The old cluster may have gone on after the backup, and clients may still know its offsets,

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// What an operation stores. A node reads this before the request enters the log, to protect its disk reserve, the disk shares

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>
 /// Executes <see cref="AdvanceTime"/>. First handles deadlines that have passed, and then continues work that earlier

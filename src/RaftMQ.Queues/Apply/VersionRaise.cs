@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Apply;
 
 /// <summary>What changes in the state when the cluster version rises.</summary>
 internal static class VersionRaise

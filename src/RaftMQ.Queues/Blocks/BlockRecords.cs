@@ -1,6 +1,6 @@
 using static RaftMQ.Queues.Snapshots.SnapshotDecoder;
 
-namespace RaftMQ.Queues.Snapshots;
+namespace RaftMQ.Queues.Blocks;
 
 /// <summary>
 /// The blocks of a queue in a snapshot. The size of a range, the time of a retry and the number of blocks come first. Each block

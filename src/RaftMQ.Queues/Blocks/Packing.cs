@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Blocks;
 
 /// <summary>Packs long queues after each request (src/RaftMQ.Queues/README.md#packed-blocks).</summary>
 internal sealed class Packing(EngineState state, RequestScope scope)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Messages;
 
 // How ready and parked messages enter and leave blocks (src/RaftMQ.Queues/README.md#packed-blocks). All other messages are
 // called ordinary.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Messages;
 
 // Which ordinary messages become blocks (src/RaftMQ.Queues/README.md#packed-blocks). A step first encodes ranges without
 // changing anything. It replaces their messages only if that frees memory.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Blocks;
 
 /// <summary>
 /// Decides whether a packed message may become an ordinary one, which costs memory

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>Ends a subscription. The consumer gets no further messages.</summary>
 /// <param name="Consumer">The id of the consumer within the sender's run.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// A consumer of one queue. The consumer of a receive request is created as cancelled, so that it gets no further deliveries.
@@ -46,7 +46,7 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public bool IsMetered { get; set; }
 
-    /// <inheritdoc cref="Operations.Subscribe.AutoAck"/>
+    /// <inheritdoc cref="Subscribe.AutoAck"/>
     public bool AutoAck { get; init; }
 
     /// <summary>The prefetch that the consumer shares with others, in addition to its own prefetch; null for none.</summary>

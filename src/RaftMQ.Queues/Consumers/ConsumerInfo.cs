@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>The state of a consumer at one moment.</summary>
 /// <param name="Id">The id of the consumer; see <see cref="Holder"/>.</param>

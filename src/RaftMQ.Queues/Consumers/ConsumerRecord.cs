@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// The replicated fields of a consumer, in 56 bytes. The other fields of <see cref="Consumer"/> are derived. There may be 50,000

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>The sets of <see cref="QueueConsumers"/> that a consumer is in.</summary>
 [Flags]

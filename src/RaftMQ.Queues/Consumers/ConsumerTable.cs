@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Consumers;
 
 internal sealed class ConsumerTable(EngineMemory memory)
 {

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Results;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// A delivery of a message. Every node computes the delivery; only the holder's node sends the message to the client.

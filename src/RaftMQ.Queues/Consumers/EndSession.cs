@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>Ends the consumers of a session, deletes its exclusive queues, and frees the queue that it has claimed.</summary>
 /// <param name="Session">The id of the session within the sender's run, from 1.</param>

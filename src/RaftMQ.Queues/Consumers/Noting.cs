@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// Adds the notes of a settlement to the <see cref="Origin"/> of a message (src/RaftMQ.Queues/README.md#notes). A settlement

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>A prefetch that several consumers share. <see cref="PrefetchSharing"/> has the rules.</summary>
 /// <param name="id">run &lt;&lt; 32 | id within the run.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// The rules of a <see cref="PrefetchPool"/> (src/RaftMQ.Queues/README.md#prefetch-pools). A consumer notices only at its turn in

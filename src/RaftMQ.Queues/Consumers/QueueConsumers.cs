@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// The consumers of a queue, in one set for each state. All sets are derived data. A free consumer can get a message, and an idle

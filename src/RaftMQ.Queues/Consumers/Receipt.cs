@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Messages;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>Identifies one delivery of one message of a queue.</summary>
 /// <param name="DeliveryCount">The number of this delivery of the message; 1 for the first delivery.</param>

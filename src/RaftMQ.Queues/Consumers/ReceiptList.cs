@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Messages;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// Receipts in their encoded form, so that reading a settle request allocates nothing. Each position is stored as the difference

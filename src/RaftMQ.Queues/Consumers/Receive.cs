@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// Delivers the first ready messages of a queue. If the queue has an isolated message (a possible poison message), the request

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Results;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>A message that a receive request returned, with its content.</summary>
 public readonly record struct ReceivedMessage(Delivery Delivery, MessageContent Content)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Consumers;
 
 internal sealed class Receiving(
     EngineState state, RequestScope scope, MessageMoves moves, Grouping grouping, Unpacking unpacking)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>Back-off: how long a message waits after a failure.</summary>
 internal static class RetryDelay

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// The order in which consumers of equal priority get messages. The consumers stand in a line, as in RabbitMQ. A consumer goes to

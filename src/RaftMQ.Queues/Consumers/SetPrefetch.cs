@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// Sets how many messages a consumer may hold. A consumer that already holds more messages than the new limit keeps them.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// Settles delivered messages (accepts, returns or rejects them), or extends their leases. Each receipt has its own result.

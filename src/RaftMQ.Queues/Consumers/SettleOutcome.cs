@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Messages;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>What a <see cref="Settle"/> does with its messages. The numbers are part of the log format.</summary>
 public enum SettleOutcome : byte

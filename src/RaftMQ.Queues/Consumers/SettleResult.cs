@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Results;
+namespace RaftMQ.Queues.Consumers;
 
 public enum SettleResult : byte
 {

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>Executes <see cref="Settle"/>. Only a stale fence refuses the request. Each receipt has its own result.</summary>
 internal sealed class Settling(

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>
 /// Sets how many messages the consumers of a prefetch pool may hold together (src/RaftMQ.Queues/README.md#prefetch-pools). A pool

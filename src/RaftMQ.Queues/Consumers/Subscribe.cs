@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Consumers;
 
 /// <summary>Adds a consumer, which gets deliveries as long as it holds fewer messages than its prefetch.</summary>
 /// <param name="Consumer">The id of the consumer within the sender's run, from 1. An id is used only once.</param>

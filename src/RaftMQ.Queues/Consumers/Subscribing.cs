@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Consumers;
 
 internal sealed class Subscribing(
     EngineState state, RequestScope scope, MessageMoves moves, PrefetchSharing sharing, Dispatcher dispatcher)

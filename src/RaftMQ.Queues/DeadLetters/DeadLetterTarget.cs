@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Settings;
+namespace RaftMQ.Queues.DeadLetters;
 
 /// <summary>Where a queue sends its dead letters.</summary>
 /// <param name="Exchange">The exchange that gets the dead letters; empty for the default exchange.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.DeadLetters;
 
 /// <summary>
 /// Routes stored messages: dead letters to the dead-letter target of their queue, and the due messages of a delay queue through

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Messages;
+namespace RaftMQ.Queues.DeadLetters;
 
 /// <summary>
 /// A record of how often one queue has dead-lettered a message for one reason. Each such event is called a death. The record is

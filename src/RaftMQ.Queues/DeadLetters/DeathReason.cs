@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Messages;
+namespace RaftMQ.Queues.DeadLetters;
 
 /// <summary>Why a queue dead-lettered a message. The numbers are part of the log format.</summary>
 public enum DeathReason : byte

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.DeadLetters;
 
 /// <summary>
 /// Sends dead letters and due messages whose route depends on their headers. The engine does not keep headers in memory. So the

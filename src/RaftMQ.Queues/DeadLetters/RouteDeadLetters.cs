@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.DeadLetters;
 
 /// <summary>
 /// Only old logs have this predecessor of <see cref="ForwardDeadLetters"/>. It holds the headers of the dead letters, and each

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.DeadLetters;
 
 /// <summary>
 /// For each full queue, the retried messages of other queues that wait for space in it, the oldest first

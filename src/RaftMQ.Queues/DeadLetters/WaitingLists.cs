@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.DeadLetters;
 
 /// <summary>
 /// Keeps the waiting lists of full queues (src/RaftMQ.Queues/README.md#waiting-lists). A queue has work while it has space for

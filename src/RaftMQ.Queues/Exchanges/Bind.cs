@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>
 /// Adds or removes a binding, which routes messages from an exchange to a queue or to another exchange. The operation is

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>Routes messages from an exchange to a queue or to another exchange.</summary>
 internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, FieldTable arguments)
@@ -67,7 +67,7 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
         Math.Max(1, (WordsOf(source, routingKey) + WordsPerAmount - 1) / WordsPerAmount);
 
     public static int MemoryBytesOf(Utf8Text routingKey, FieldTable arguments, int identityBytes) => Footprint.Binding
-        + (Footprint.BindingPart * Operations.Bind.PartsOf(routingKey, arguments))
+        + (Footprint.BindingPart * Bind.PartsOf(routingKey, arguments))
         + (Footprint.PerEncodedByte * identityBytes);
 
     public void Write(PayloadWriter writer)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>A binding from an exchange to a queue or to another exchange.</summary>
 /// <param name="Id">The id of the binding. A binding that is removed and added again gets a new id.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>Selects bindings of one virtual host through an index. A member that is null selects all.</summary>
 public sealed record BindingQuery(uint VirtualHost)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>Creates an exchange. If the exchange exists with equal settings, nothing changes.</summary>
 public readonly record struct DeclareExchange(uint VirtualHost, Utf8Text Exchange, ExchangeSettings Settings)

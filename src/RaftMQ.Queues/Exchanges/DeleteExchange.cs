@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>Deletes an exchange with all its bindings.</summary>
 public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange) : IOperation<DeleteExchange>

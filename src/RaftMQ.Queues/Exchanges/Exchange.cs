@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Exchanges;
 
 internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, ExchangeSettings settings)
 {
@@ -50,7 +50,7 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     /// <summary>Whether the exchange is meant to come and go with its clients, so that its changes are routine.</summary>
     public bool IsShortLived => Settings is { AutoDelete: true, Durable: not true };
 
-    /// <summary>See <see cref="Operations.MuteWarnings"/>. Change it only with <see cref="Topology.Change"/>.</summary>
+    /// <summary>See <see cref="MuteWarnings"/>. Change it only with <see cref="Topology.Change"/>.</summary>
     public uint Muted { get; set; }
 
     /// <summary>Not replicated.</summary>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>The state of an exchange at one moment.</summary>
 /// <param name="Bindings">How many bindings have the exchange as their source.</param>

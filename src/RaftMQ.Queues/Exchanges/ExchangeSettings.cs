@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Settings;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>The settings of an exchange. They never change.</summary>
 public readonly record struct ExchangeSettings(ExchangeType Type)

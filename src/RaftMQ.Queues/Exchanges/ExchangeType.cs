@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Settings;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>How an exchange matches bindings. The numbers are part of the log format.</summary>
 public enum ExchangeType : byte

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Settings;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>The part of a message that a hash exchange hashes: a header, a property, or else the routing key.</summary>
 /// <param name="Header">The name of the header; null for none.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>
 /// The exchanges of all virtual hosts, and their bindings. A request removes only a bounded number of bindings. If a deleted

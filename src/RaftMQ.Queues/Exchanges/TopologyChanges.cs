@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Exchanges;
 
 internal sealed class TopologyChanges(
     EngineState state, RequestScope scope, QueueRemoval removal, Arrivals arrivals, DefinitionTrashing definitions)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Snapshots;
+namespace RaftMQ.Queues.Exchanges;
 
 /// <summary>The virtual hosts, exchanges, bindings and policies at one moment.</summary>
 internal sealed class TopologyRecord(EngineState state)

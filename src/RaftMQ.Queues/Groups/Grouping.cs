@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Groups;
 
 /// <summary>
 /// Decides when a message may be delivered (src/RaftMQ.Queues/README.md#groups). At most <see cref="QueueSettings.MaxPerGroup"/>

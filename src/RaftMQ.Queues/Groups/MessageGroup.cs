@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Messages;
+namespace RaftMQ.Queues.Groups;
 
 /// <summary>How a message names its group (src/RaftMQ.Queues/README.md#groups).</summary>
 public static class MessageGroup

@@ -1,8 +1,8 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Groups;
 
 /// <summary>
 /// The groups of the messages of a queue, by position. The indexes of blocked and active messages are derived. No object exists
-/// for a group, so a group without messages costs nothing. <see cref="Rules.Grouping"/> has the rules.
+/// for a group, so a group without messages costs nothing. <see cref="Grouping"/> has the rules.
 /// </summary>
 internal sealed class QueueGroups(EngineMemory memory, VirtualHostState host, uint queue)
 {

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Snapshots;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>A captured generation of a <see cref="KeyTable"/>. A generation is a group of keys of about the same age.</summary>
 /// <param name="ExpiresMs">The log time at which all keys of the generation have expired, in milliseconds.</param>

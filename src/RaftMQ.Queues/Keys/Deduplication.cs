@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>Keeps a message away from the queues that remember its deduplication id.</summary>
 internal sealed class Deduplication(EngineState state, RequestScope scope)

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>
 /// The hash that the replicated state stores instead of a name that a client has chosen: the first 96 bits of SHA-256. The hash

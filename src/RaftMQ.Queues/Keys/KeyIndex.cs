@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>
 /// The positions of the messages of a queue that have a <see cref="MessageKey"/>, sorted by key and then by age. The index is

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>
 /// The stored result and expiry time of an idempotency key or deduplication id, in 24 bytes. Only 96 bits of the key's hash are

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>
 /// The result of a request in 12 bytes. A message id has 48 bits for the log index: enough for nine years at a million entries a

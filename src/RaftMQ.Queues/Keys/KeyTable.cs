@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>
 /// Stores idempotency keys or deduplication ids, each for a fixed duration of log time (the window). The keys are grouped by age.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>Makes requests idempotent: recognises a repeated request by its key.</summary>
 internal sealed class KeyedRequests(EngineState state, RequestScope scope)

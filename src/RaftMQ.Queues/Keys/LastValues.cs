@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>
 /// Messages that replace earlier ones: those with a key (src/RaftMQ.Queues/README.md#message-keys), and the retained messages of

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Messages;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>
 /// The key by which a later publish replaces or cancels a waiting message (src/RaftMQ.Queues/README.md#message-keys). The default

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Keys;
 
 /// <summary>
 /// Plans and removes the messages that one publish replaces: those with its key (src/RaftMQ.Queues/README.md#message-keys), and

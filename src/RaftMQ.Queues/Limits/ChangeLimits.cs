@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>
 /// Changes limits of the cluster. The new limits apply to later requests; nothing that already exceeds them is removed.

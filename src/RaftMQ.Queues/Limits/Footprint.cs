@@ -47,7 +47,7 @@ internal static class Footprint
     /// </summary>
     public const int OriginReference = 32;
 
-    /// <summary>The extra bytes for a message in a <see cref="State.KeyIndex"/>.</summary>
+    /// <summary>The extra bytes for a message in a <see cref="KeyIndex"/>.</summary>
     public const int MessageKey = 96;
 
     /// <summary>The extra bytes for the queue of an MQTT session, with the table of its subscriptions.</summary>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>
 /// Checks whether queues and the cluster have space for a message. A transaction first records the messages that it will add and
@@ -23,7 +23,7 @@ internal sealed class Space(EngineState state)
     /// <summary>Whether the transaction accepts a message, so that its publishes are a move.</summary>
     private bool _plansAcceptance;
 
-    /// <inheritdoc cref="Operations.Transaction.UsesHeadroom"/>
+    /// <inheritdoc cref="Transaction.UsesHeadroom"/>
     public bool UsesHeadroom { get; set; }
 
     /// <summary>Whether the shared limits were checked for the current messages together, and are not checked again.</summary>
@@ -62,7 +62,7 @@ internal sealed class Space(EngineState state)
         queue.Settings is { Overflow: QueueOverflow.RejectAndDeadLetter, DeadLetters: not null };
 
     /// <summary>Checks whether the limits of a queue admit a message with a body of this length.</summary>
-    /// <param name="isStrict">See <see cref="Operations.Publish.IsStrict"/>.</param>
+    /// <param name="isStrict">See <see cref="Publish.IsStrict"/>.</param>
     /// <param name="replaced">The messages that leave the queue for the new one, and the bytes of their bodies.</param>
     public RequestResult CheckQueue(
         Queue queue, long bodyLength, bool isStrict = false, (long Messages, long Bytes) replaced = default)

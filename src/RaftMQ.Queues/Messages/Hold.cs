@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>A message that is not ready.</summary>
 /// <param name="Holder">See <see cref="Messages.Holder"/>.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>
 /// The place after one message in the list of a state. A list is sorted by section and position, and the cursor is such a sort

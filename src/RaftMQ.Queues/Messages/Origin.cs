@@ -339,7 +339,7 @@ public sealed class Origin : IEquatable<Origin>
         Utf8Text Id = default, LastValue LastValue = default, FieldTable Notes = default);
 }
 
-/// <summary>The part of an <see cref="Origin"/> that <see cref="Rules.LastValues"/> needs.</summary>
+/// <summary>The part of an <see cref="Origin"/> that <see cref="LastValues"/> needs.</summary>
 internal readonly record struct LastValue(MessageKey Key = default, Retention Retention = Retention.None)
 {
     /// <summary>Whether the message is a will with QoS 0. The engine cannot read the properties of a stored message.</summary>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>
 /// The origins of the messages of a queue, by position. Consecutive messages with equal origins form a group. A group shares one

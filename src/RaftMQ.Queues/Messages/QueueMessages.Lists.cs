@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Messages;
 
 // The lists of messages that users browse.
 internal sealed partial class QueueMessages

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>
 /// The messages of a queue. Each message is either ready or held, and keeps its position in both states. The indexes by deadline

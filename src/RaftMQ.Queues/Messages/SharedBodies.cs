@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Messages;
 
 /// <summary>
 /// The reference counts of the bodies that were routed to several queues (<see cref="Message.IsShared"/>). The counts are derived

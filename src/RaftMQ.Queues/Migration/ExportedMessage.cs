@@ -1,9 +1,9 @@
-namespace RaftMQ.Queues.Messages;
+namespace RaftMQ.Queues.Migration;
 
 /// <summary>
 /// A stored message on its way to another cluster (src/RaftMQ.Migration/README.md#between-clusters). It has nothing that is valid
 /// only in its own cluster, such as an id or a log time. Its encoding is a part of the log format; see
-/// <see cref="Operations.ImportMessages"/>.
+/// <see cref="ImportMessages"/>.
 /// </summary>
 /// <param name="State">Ready, delayed or parked. A blocked message is ready: its group blocks it again.</param>
 public readonly record struct ExportedMessage(MessageContent Content, MessageState State)

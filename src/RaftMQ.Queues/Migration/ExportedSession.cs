@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Messages;
+namespace RaftMQ.Queues.Migration;
 
 /// <summary>
 /// An MQTT session on its way to another cluster, without its messages and its will

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Migration;
 
 /// <summary>
 /// Adds messages of another cluster to one queue, in the state that they had there, and without routing them. The import stops

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Migration;
 
 /// <summary>
 /// One step of the import of an MQTT session from another cluster (src/RaftMQ.Migration/README.md#between-clusters). A repeated

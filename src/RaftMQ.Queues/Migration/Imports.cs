@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Migration;
 
 /// <summary>
 /// Moves messages between clusters (src/RaftMQ.Migration/README.md#between-clusters). <see cref="SessionMoves"/> moves the MQTT

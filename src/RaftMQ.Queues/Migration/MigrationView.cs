@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Migration;
 
 /// <summary>
 /// What a queue can give to another cluster (src/RaftMQ.Migration/README.md#between-clusters). Reading changes nothing, and a

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Migration;
 
 /// <summary>
 /// Moves MQTT sessions between clusters (src/RaftMQ.Migration/README.md#between-clusters). A client may connect to either cluster

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// Adds a subscription to an MQTT session, replaces the subscription with the same filter, or removes it. The first member of a

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>What the queue of an MQTT session has beyond an ordinary queue, besides its <see cref="OpenPacketIds"/>.</summary>
 internal sealed record Claim

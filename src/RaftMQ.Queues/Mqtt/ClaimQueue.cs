@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// Makes a connection the owner of the queue of an MQTT session, and subscribes it (src/RaftMQ.Mqtt/README.md#sessions). The

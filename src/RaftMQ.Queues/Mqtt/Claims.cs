@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// The life of an MQTT session: its owners, its wills and its open packet ids (src/RaftMQ.Mqtt/README.md#sessions). Each request

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// Copies the next retained messages that match a subscription into its session, in the order of their topics. The copies share

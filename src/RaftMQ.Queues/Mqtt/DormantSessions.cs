@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>Chooses the MQTT session that gives way when a virtual host is full (src/RaftMQ.Mqtt/README.md#sessions).</summary>
 internal static class DormantSessions

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>The subscriptions of MQTT sessions.</summary>
 internal sealed class Filters(EngineState state, RequestScope scope, RetainedCopies retained)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Routing;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// MQTT's topics and filters (MQTT 5.0, section 4.7) in terms of the exchange <c>amq.topic</c>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// The latest unbroken run of messages that an MQTT queue would deliver with QoS 0, as sequence numbers from

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// Decides which MQTT clients on the route of a message get it (src/RaftMQ.Mqtt/README.md#sessions). A message that a client

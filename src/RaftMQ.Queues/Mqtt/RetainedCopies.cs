@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// Gives a new subscription its retained messages (src/RaftMQ.Mqtt/README.md#sessions). There may be millions, so they are copied

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>The progress of copying the retained messages to one new subscription of an MQTT session.</summary>
 /// <param name="Filter">The <see cref="SessionFilter.Text"/> of the subscription.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// Copies the next retained messages for the new subscriptions of a session into that session. The subscriptions are served in

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Routing;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// One subscription of an MQTT session (MQTT 5.0, section 3.8.3.1). The engine stores it as a binding from <c>amq.topic</c> to

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// What an MQTT session has besides its messages. Taking it copies only references. The lists are made at their first use, which

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// Records the packets of an MQTT client that change only its session: the steps of QoS 2 (MQTT 5.0, section 4.3.3), and

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Mqtt;
 
 /// <summary>
 /// The wills of MQTT sessions (MQTT 5.0, section 3.1.2.5). A will is a message in the delay queue of <c>amq.topic</c>. It has no

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Policies;
 
 public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : IOperation<DeletePolicy>
 {

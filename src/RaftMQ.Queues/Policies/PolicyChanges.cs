@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Policies;
 
 /// <summary>Sets and deletes policies, and gives the queues and exchanges their new settings.</summary>
 internal sealed class PolicyChanges(EngineState state, RequestScope scope, Trashing trashing)

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Policies;
 
 internal sealed class PolicyTable(VirtualHostTable hosts)
 {

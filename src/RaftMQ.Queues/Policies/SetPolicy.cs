@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Policies;
 
 /// <summary>Adds a policy, or replaces the policy with the same name.</summary>
 public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>

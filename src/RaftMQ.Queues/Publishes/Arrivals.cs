@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Publishes;
 
 internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping grouping, WaitingLists waiting)
 {

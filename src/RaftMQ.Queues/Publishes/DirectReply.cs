@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Results;
+namespace RaftMQ.Queues.Publishes;
 
 /// <summary>
 /// A message for one client that waits for a reply (RabbitMQ's direct reply-to). The message goes to the client's node at once,

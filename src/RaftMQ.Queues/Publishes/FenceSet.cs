@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Publishes;
 
 /// <summary>An immutable set of <see cref="Entries.Request.Fence"/> ids, in the order in which they were added.</summary>
 public readonly struct FenceSet : IEquatable<FenceSet>

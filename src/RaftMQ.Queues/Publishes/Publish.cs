@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Publishes;
 
 /// <summary>
 /// Stores a message in each queue that its exchange routes it to. The default exchange has an empty name and routes to the queue

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Publishes;
 
 // Finds the queues that get a message, and checks what depends only on its route.
 internal sealed partial class Publishing

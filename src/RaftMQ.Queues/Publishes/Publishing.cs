@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Publishes;
 
 internal sealed partial class Publishing(
     EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication,

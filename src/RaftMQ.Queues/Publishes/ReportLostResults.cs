@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Publishes;
 
 /// <summary>
 /// Reports that a worker has acked input messages, while the results that it had published before were never stored

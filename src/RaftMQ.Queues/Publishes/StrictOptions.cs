@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Publishes;
 
 /// <summary>
 /// Makes the options of a strict publish act, or refuses the publish (src/RaftMQ.Queues/README.md#strict-publishes). One queue

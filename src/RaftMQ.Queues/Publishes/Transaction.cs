@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Publishes;
 
 /// <summary>
 /// Settles and publishes messages atomically. So a worker can accept an input message and publish its result exactly once.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Publishes;
 
 internal sealed class Transactions(EngineState state, RequestScope scope, Settling settling, Publishing publishing, Space space)
 {

@@ -48,10 +48,10 @@ public sealed class EngineResults
     /// <summary>The deliveries, in the order in which they were made.</summary>
     public IReadOnlyList<Delivery> Deliveries => _deliveries;
 
-    /// <summary>One result for each receipt of each <see cref="Operations.Settle"/>, in their order.</summary>
+    /// <summary>One result for each receipt of each <see cref="Settle"/>, in their order.</summary>
     public IReadOnlyList<SettleResult> Settled => _settled;
 
-    /// <summary>One result for each publish of each <see cref="Operations.Transaction"/>, in their order.</summary>
+    /// <summary>One result for each publish of each <see cref="Transaction"/>, in their order.</summary>
     public IReadOnlyList<RequestResult> Published => _published;
 
     /// <summary>Direct replies, which go to clients without being stored.</summary>

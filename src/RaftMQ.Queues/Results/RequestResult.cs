@@ -13,7 +13,7 @@ public readonly record struct RequestResult
     private readonly ulong _start;
     private readonly ulong _rest;
 
-    /// <summary>Restores a value that <see cref="State.KeyResult"/> has stored as its <see cref="IdAndCount"/>.</summary>
+    /// <summary>Restores a value that <see cref="KeyResult"/> has stored as its <see cref="IdAndCount"/>.</summary>
     internal RequestResult(ResultKind kind, uint id, int count) => (Kind, _id, _count) = (kind, id, count);
 
     public ResultKind Kind { get; private init; }
@@ -52,7 +52,7 @@ public readonly record struct RequestResult
 
     /// <summary>
     /// The name of a queue that had no space for the message. If the publish was not refused, the other target queues have stored
-    /// the message; see <see cref="Operations.Publish.MayBePartial"/>.
+    /// the message; see <see cref="Publish.MayBePartial"/>.
     /// </summary>
     public string? FullQueue { get; init; }
 
@@ -214,7 +214,7 @@ public readonly record struct RequestResult
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.Scanned, 0, value.Visits, 0, 0);
     }
 
-    /// <summary>The two numbers that <see cref="State.KeyResult"/> stores for most kinds of result.</summary>
+    /// <summary>The two numbers that <see cref="KeyResult"/> stores for most kinds of result.</summary>
     internal (uint Id, int Count) IdAndCount => (_id, _count);
 
     /// <summary>The result without its index into the lists of <see cref="EngineResults"/>, for comparisons.</summary>

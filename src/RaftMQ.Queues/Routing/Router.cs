@@ -27,10 +27,10 @@ internal readonly record struct Envelope(
     /// <summary>Whether the route ends at a delayed exchange if the message has a delay.</summary>
     public bool MayWait { get; init; }
 
-    /// <inheritdoc cref="Operations.Publish.DelayMs"/>
+    /// <inheritdoc cref="Publish.DelayMs"/>
     public long DelayMs { get; init; }
 
-    /// <summary>The time until <see cref="Operations.Publish.DeliveryTimeMs"/>. It does not replace a longer delay.</summary>
+    /// <summary>The time until <see cref="Publish.DeliveryTimeMs"/>. It does not replace a longer delay.</summary>
     public long MinDelayMs { get; init; }
 }
 

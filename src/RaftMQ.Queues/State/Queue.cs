@@ -94,7 +94,7 @@ internal sealed class Queue(
     /// <summary>The bindings of an MQTT session by their <see cref="SessionFilter.Text"/>; derived.</summary>
     public Dictionary<Utf8Text, Binding> Filters => field ??= [];
 
-    /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
+    /// <inheritdoc cref="DeclareQueue.OwningUser"/>
     public ulong OwningUser { get; init; }
 
     public SettingLayers Layers { get; private set; } = layers;
@@ -168,7 +168,7 @@ internal sealed class Queue(
     /// </summary>
     public bool IsDeleted { get; set; }
 
-    /// <summary>See <see cref="Operations.MuteWarnings"/>.</summary>
+    /// <summary>See <see cref="MuteWarnings"/>.</summary>
     public uint Muted { get; set; }
 
     public ref QueueCounters Counters => ref _counters;

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.State;
 
 /// <summary>
 /// What a queue is for. The numbers are part of the snapshot format. <see cref="QueueTraits"/> says how each role behaves.

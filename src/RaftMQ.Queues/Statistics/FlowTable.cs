@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Statistics;
 
 /// <summary>
 /// Counts the published messages by exchange and routing key, and by publisher (src/RaftMQ.Monitoring/README.md#diagnosis). The

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Statistics;
 
 /// <summary>The messages that an exchange has got with one routing key. All times are log times in milliseconds.</summary>
 public sealed class KeyFlow(QueueName exchange, Utf8Text key, long firstMs)

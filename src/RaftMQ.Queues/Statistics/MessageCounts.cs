@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Statistics;
 
 /// <summary>The counts of one queue, or the sums over several queues.</summary>
 public readonly record struct MessageCounts

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Statistics;
 
 /// <summary>Mutes warnings about a queue or an exchange, or unmutes them. The engine only stores which ones are muted.</summary>
 /// <param name="Subject">The queue, or with <see cref="QueueName.IsOfExchange"/> the exchange.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Statistics;
 
 /// <summary>What has happened in a queue lately. Not replicated, and no rule reads it. All times are log times.</summary>
 public sealed class QueueActivity

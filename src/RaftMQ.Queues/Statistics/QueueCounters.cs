@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Statistics;
 
 /// <summary>Why a message has left its queue. The order is part of the snapshot format.</summary>
 /// <remarks>A dead letter that is dropped counts under the cause of its death: expired, over the limit, or rejected.</remarks>

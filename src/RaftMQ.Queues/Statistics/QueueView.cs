@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Statistics;
 
 /// <summary>
 /// The facts from which a queue is diagnosed. Reading them changes nothing, and a view is valid until the engine applies the next
@@ -72,7 +72,7 @@ public readonly struct QueueView
     /// <inheritdoc cref="Queue.UsedAtMs"/>
     public long UsedAtMs => _queue.UsedAtMs;
 
-    /// <inheritdoc cref="Operations.MuteWarnings.Warnings"/>
+    /// <inheritdoc cref="MuteWarnings.Warnings"/>
     public uint Muted => _queue.Muted;
 
     /// <summary>The values of <see cref="SettingTable.MuteWarnings"/> in the declaration and the policies, with commas.</summary>
@@ -176,7 +176,7 @@ public readonly struct ExchangeView
     /// </summary>
     public Streak Unheard => Counters.RecentlyUnheard;
 
-    /// <inheritdoc cref="Operations.MuteWarnings.Warnings"/>
+    /// <inheritdoc cref="MuteWarnings.Warnings"/>
     public uint Muted => IsDefault ? Host.Info.MutedOfDefaultExchange : _exchange?.Muted ?? 0;
 
     /// <inheritdoc cref="QueueView.MutedByKeys"/>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Statistics;
 
 /// <summary>Counts events that follow each other. The count begins again after ten minutes without an event.</summary>
 /// <param name="FirstMs">The log time of the first event, in milliseconds.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Statistics;
 
 // The counters in this file are not in snapshots or in the state hash, and no rule reads them. They count the whole cluster, but
 // only from QueueEngine.CountedSince. So their values may differ between nodes, but they grow equally on all nodes.

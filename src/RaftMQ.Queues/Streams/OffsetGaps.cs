@@ -1,7 +1,7 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Streams;
 
 /// <summary>
-/// The ranges of offsets that a stream has skipped because of a restore (<see cref="Operations.SkipIds"/>) or an import. They
+/// The ranges of offsets that a stream has skipped because of a restore (<see cref="SkipIds"/>) or an import. They
 /// are needed only to count messages, so only the last four gaps are kept. Immutable.
 /// </summary>
 public sealed class OffsetGaps

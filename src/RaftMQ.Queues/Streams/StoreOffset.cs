@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Streams;
 
 /// <summary>Stores where a named reader of a stream continues. The last write wins, even if its offset is lower.</summary>
 /// <param name="Reader">The name of the reader, 1 to 255 bytes.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Streams;
 
 /// <summary>The offsets of the named readers of a stream. Immutable, so a snapshot needs no copy.</summary>
 /// <param name="ByName">The offsets, sorted by the bytes of the names.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Streams;
 
 /// <summary>
 /// Reads a stream, and changes nothing (src/RaftMQ.Queues/README.md#streams). The offset of a message is its sequence number
@@ -12,7 +12,7 @@ public readonly struct StreamView
 
     internal StreamView(Queue queue, long nowMs) => (_queue, _nowMs) = (queue, nowMs);
 
-    /// <summary>The beginning of each <see cref="Operations.ImportMessages.Bookmark"/> that a node chooses.</summary>
+    /// <summary>The beginning of each <see cref="ImportMessages.Bookmark"/> that a node chooses.</summary>
     public static Utf8Text BookmarkPrefix { get; } = Utf8Text.Of("raftmq.moved.");
 
     /// <summary>The id of the queue. A stream that is deleted and declared again gets a new id.</summary>

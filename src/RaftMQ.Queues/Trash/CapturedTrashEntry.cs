@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Snapshots;
+namespace RaftMQ.Queues.Trash;
 
 internal sealed class CapturedTrashEntry(TrashEntry entry)
 {

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>
 /// Puts deleted virtual hosts and exchanges into the trash, as <see cref="TrashedDefinitions"/>. The entry of a virtual host

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>Removes entries of the trash permanently. Needs <see cref="ClusterFeatures.HasTrash"/>.</summary>
 /// <remarks>

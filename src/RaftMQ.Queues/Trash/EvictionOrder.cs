@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>What the trash can use too much of.</summary>
 internal enum TrashResource

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>
 /// Moves messages from an entry of the trash to a queue that exists. One request moves a limited number of messages, and a

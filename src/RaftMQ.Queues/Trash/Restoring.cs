@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>
 /// Executes <see cref="RestoreTrash"/>. Messages return to their old positions if their queue still exists. In any other queue

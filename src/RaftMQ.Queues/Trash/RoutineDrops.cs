@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>
 /// Decides which messages the engine drops although nobody has asked for that, and finds the entry of the trash that takes them

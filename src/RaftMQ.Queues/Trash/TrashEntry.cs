@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>The messages of one removal. Call <see cref="TrashTable.MarkChanged"/> after each change.</summary>
 internal sealed class TrashEntry(uint id, Removal removal)

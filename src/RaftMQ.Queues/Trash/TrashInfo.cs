@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>Why messages were removed. The numbers are part of the snapshot format.</summary>
 public enum TrashCause : byte

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>Decides whether the trash is too large, and which entry gives way (src/RaftMQ.Queues/README.md#trash).</summary>
 internal static class TrashRoom

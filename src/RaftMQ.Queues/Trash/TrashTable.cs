@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>
 /// The entries of the trash (src/RaftMQ.Queues/README.md#trash). Their queues are in no <see cref="QueueTable"/>. Their usage is

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>
 /// What a deleted virtual host or exchange has consisted of, as the requests that create it again. So a restore obeys the same

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Trash;
 
 /// <summary>
 /// Puts removed messages into the trash, and removes them from it (src/RaftMQ.Queues/README.md#trash). A rule that removes

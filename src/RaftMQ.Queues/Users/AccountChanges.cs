@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.Users;
 
 internal sealed class AccountChanges(EngineState state, RequestScope scope)
 {

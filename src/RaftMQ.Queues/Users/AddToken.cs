@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Users;
 
 /// <summary>Adds a token. If there is no space for it, the expired tokens are removed first.</summary>
 public readonly record struct AddToken(Token Token) : IOperation<AddToken>, IAdminOperation

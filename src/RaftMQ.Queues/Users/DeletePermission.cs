@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Users;
 
 /// <summary>Revokes the access of a user to a virtual host.</summary>
 public readonly record struct DeletePermission(string User, uint VirtualHost) : IOperation<DeletePermission>, IAdminOperation

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Users;
 
 public readonly record struct DeleteToken(string Id) : IOperation<DeleteToken>, IAdminOperation
 {

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Users;
 
 /// <summary>Removes topic permissions. The user may then use all routing keys.</summary>
 /// <param name="Exchange">The name of the exchange; null for all exchanges.</param>

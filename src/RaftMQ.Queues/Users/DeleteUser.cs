@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Users;
 
 /// <summary>Deletes a user, with the user's permissions and tokens.</summary>
 public readonly record struct DeleteUser(string Name) : IOperation<DeleteUser>, IAdminOperation

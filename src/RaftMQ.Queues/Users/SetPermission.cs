@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Users;
 
 /// <summary>Sets what a user may do in a virtual host.</summary>
 public readonly record struct SetPermission(Permission Permission) : IOperation<SetPermission>, IAdminOperation

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Users;
 
 /// <summary>Sets the routing keys that a user may use with a topic exchange.</summary>
 public readonly record struct SetTopicPermission(TopicPermission Permission) : IOperation<SetTopicPermission>, IAdminOperation

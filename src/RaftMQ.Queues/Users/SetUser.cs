@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Users;
 
 /// <summary>Creates or changes a user.</summary>
 public readonly record struct SetUser(string Name, UserCondition Condition = UserCondition.Always)

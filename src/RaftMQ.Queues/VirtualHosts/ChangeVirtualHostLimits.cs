@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>
 /// Changes limits of a virtual host. The new limits apply to later requests; nothing that already exceeds them is removed.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>
 /// Removes the contents of deleted virtual hosts, and the messages and bindings that deleted queues and exchanges have left
@@ -8,7 +8,7 @@ internal sealed class Cleanup(
     EngineState state, RequestScope scope, QueueRemoval removal, WaitingLists waiting, Trashing trashing,
     DefinitionTrashing definitions)
 {
-    /// <summary>Continues the cleanup, within the budget of one <see cref="Operations.AdvanceTime"/>.</summary>
+    /// <summary>Continues the cleanup, within the budget of one <see cref="AdvanceTime"/>.</summary>
     public void Continue()
     {
         int work = state.Limits.WorkPerAdvance / 2;

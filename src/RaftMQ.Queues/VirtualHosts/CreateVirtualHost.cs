@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>
 /// Creates a virtual host with its predefined exchanges. If the virtual host exists, only its default queue type, its

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>
 /// Deletes a virtual host with all its contents. If that is too much work for one request, <see cref="AdvanceTime"/> continues

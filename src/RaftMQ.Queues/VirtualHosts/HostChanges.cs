@@ -1,9 +1,8 @@
-namespace RaftMQ.Queues.Rules;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>Creates and deletes virtual hosts, and changes their limits and those of the cluster.</summary>
 internal sealed class HostChanges(
-    EngineState state, RequestScope scope, AccountChanges accounts, Cleanup cleanup, Trashing trashing,
-    DefinitionTrashing definitions)
+    EngineState state, RequestScope scope, AccountChanges accounts, Cleanup cleanup, DefinitionTrashing definitions)
 {
     public RequestResult Execute(in RecordImport record)
     {

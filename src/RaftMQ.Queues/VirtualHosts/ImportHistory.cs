@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>
 /// What the nodes have imported from their definitions files at their starts. No rule reads it. It is replicated so that a node

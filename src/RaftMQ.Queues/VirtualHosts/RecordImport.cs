@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>Replaces the record of a node in the <see cref="ImportHistory"/>.</summary>
 /// <param name="Fingerprints">Eight bytes for each definition in the node's files. The engine does not look at them.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>A virtual host. Its queues and exchanges are isolated from those of other virtual hosts.</summary>
 /// <param name="Id">0 for the default virtual host.</param>
@@ -37,7 +37,7 @@ public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
     /// <summary>The fences that an invalid message has broken. The set is emptied by raising the <see cref="Epoch"/>.</summary>
     public FenceSet BrokenFences { get; init; }
 
-    /// <inheritdoc cref="Operations.MuteWarnings.Warnings"/>
+    /// <inheritdoc cref="MuteWarnings.Warnings"/>
     public uint MutedOfDefaultExchange { get; init; }
 
     /// <summary>Whether a request with this epoch and fence would overtake an earlier request that was refused.</summary>

@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace RaftMQ.Queues.Views;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>The virtual hosts at one moment, in the order of their creation. Immutable, so any thread may read it.</summary>
 public sealed class VirtualHostList : IReadOnlyList<VirtualHostInfo>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Queues.State;
+namespace RaftMQ.Queues.VirtualHosts;
 
 /// <summary>The virtual hosts and their total usage. The default virtual host, /, always exists.</summary>
 internal sealed class VirtualHostTable
@@ -141,7 +141,7 @@ internal sealed class VirtualHostState(VirtualHostInfo info, VirtualHostTable cl
     public bool IsLedger { get; init; }
 
     /// <summary>
-    /// The id of the queue that <see cref="Operations.AdvanceTime"/> served last in this virtual host. Change it only through
+    /// The id of the queue that <see cref="AdvanceTime"/> served last in this virtual host. Change it only through
     /// <see cref="VirtualHostTable.SetServedLast"/>, which updates the hash.
     /// </summary>
     public uint ServedLast { get; set; }

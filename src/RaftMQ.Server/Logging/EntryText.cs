@@ -1,5 +1,6 @@
 using System.Text.Encodings.Web;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Publishes;
 
 namespace RaftMQ.Server.Logging;
 

@@ -40,7 +40,7 @@ internal sealed class BuggyProgram : IDisposable
 
     private static void Inject(byte[] library, bool runsOutOfMemory)
     {
-        MethodInfo purge = Type.GetType("RaftMQ.Queues.Rules.Purging, RaftMQ.Queues", throwOnError: true)!.GetMethods()
+        MethodInfo purge = Type.GetType("RaftMQ.Queues.Administration.Purging, RaftMQ.Queues", throwOnError: true)!.GetMethods()
             .Single(method => method.Name == "Execute" && method.GetParameters()[0].ParameterType.Name == "PurgeQueue&");
         using var image = new PEReader(new MemoryStream(library));
         int address = image.GetMetadataReader().GetMethodDefinition(MetadataTokens.MethodDefinitionHandle(purge.MetadataToken))

@@ -7,7 +7,7 @@ using RaftMQ.Broker.Problems;
 using RaftMQ.Broker.Session;
 using RaftMQ.Node;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 

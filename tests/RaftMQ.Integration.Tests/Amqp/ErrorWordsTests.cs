@@ -1,6 +1,6 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Integration.Tests.Amqp;
 

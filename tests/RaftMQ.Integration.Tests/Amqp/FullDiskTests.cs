@@ -1,10 +1,10 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Integration.Tests.Amqp;

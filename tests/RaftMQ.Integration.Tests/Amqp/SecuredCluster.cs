@@ -1,6 +1,6 @@
 using RabbitMQ.Client;
 using RaftMQ.Broker.Security;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;

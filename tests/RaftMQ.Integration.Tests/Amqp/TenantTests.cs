@@ -4,9 +4,11 @@ using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Users;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Integration.Tests.Amqp;
 

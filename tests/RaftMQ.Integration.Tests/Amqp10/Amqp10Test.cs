@@ -6,8 +6,7 @@ using RaftMQ.Connections.Channels;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 using RaftMQ.Testing.Amqp10;
 
 namespace RaftMQ.Integration.Tests.Amqp10;

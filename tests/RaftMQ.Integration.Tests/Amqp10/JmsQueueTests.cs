@@ -1,6 +1,6 @@
 using RaftMQ.Broker;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Testing.Amqp10;
 
 namespace RaftMQ.Integration.Tests.Amqp10;

@@ -1,6 +1,6 @@
 using RabbitMQ.Client;
 using RaftMQ.Integration.Tests.Amqp;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
 using RaftMQ.Testing.Amqp10;
 using static RaftMQ.Testing.Amqp10.Amqp10Codec;
 

@@ -1,5 +1,5 @@
 using RaftMQ.Integration.Tests.Amqp;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
 using RaftMQ.Testing.Amqp10;
 
 namespace RaftMQ.Integration.Tests.Amqp10;

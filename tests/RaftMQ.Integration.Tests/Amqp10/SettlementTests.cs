@@ -1,7 +1,7 @@
 using RabbitMQ.Client;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Testing.Amqp10;

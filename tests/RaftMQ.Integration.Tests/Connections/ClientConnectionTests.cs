@@ -8,7 +8,7 @@ using RaftMQ.Connections.Sending;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Integration.Tests.Connections;
 

@@ -9,7 +9,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Integration.Tests.Connections;
 

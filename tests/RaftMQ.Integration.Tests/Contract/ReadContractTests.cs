@@ -5,7 +5,8 @@ using RaftMQ.Broker.Session;
 using RaftMQ.Integration.Tests.Mqtt;
 using RaftMQ.Integration.Tests.Rules;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Statistics;
 
 namespace RaftMQ.Integration.Tests.Contract;
 

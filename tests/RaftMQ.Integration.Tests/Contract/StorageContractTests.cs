@@ -3,10 +3,10 @@ using RaftMQ.Integration.Tests.Migration;
 using RaftMQ.Integration.Tests.Mqtt;
 using RaftMQ.Integration.Tests.Rules;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Http;
@@ -304,7 +304,7 @@ public sealed class StorageContractTests
         foreach (int bytes in (int[])[16_000, 3_500])
         {
             var message = new MessageContent(default, Utf8Text.Of(Scene.Sink).Bytes, new byte[bytes]);
-            QueueRequest publish = QueueRequest.Of(new Queues.Operations.Publish(message)) with
+            QueueRequest publish = QueueRequest.Of(new Queues.Publishes.Publish(message)) with
             {
                 Stores = obeysShare ? SpaceDemand.Messages : SpaceDemand.Definition,
             };

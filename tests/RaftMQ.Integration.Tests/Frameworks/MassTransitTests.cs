@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using MassTransit;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;

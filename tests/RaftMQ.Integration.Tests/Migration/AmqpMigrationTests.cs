@@ -4,7 +4,7 @@ using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Migration;
 using RaftMQ.Migration.Brokers;
 using RaftMQ.Migration.Republishing;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Server;
 
 namespace RaftMQ.Integration.Tests.Migration;

@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Integration.Tests.Mqtt.Wire;
 using RaftMQ.Node.Telemetry;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;

@@ -4,11 +4,12 @@ using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Mqtt.Connections;
 using RaftMQ.Mqtt.Subscriptions;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
+using RaftMQ.Queues.State;
 using RaftMQ.Queues.Users;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.VirtualHosts;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;

@@ -1,8 +1,9 @@
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Settings;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 

@@ -8,9 +8,8 @@ using RaftMQ.Mqtt.Connections;
 using RaftMQ.Mqtt.Wire;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;

@@ -3,8 +3,8 @@ using RaftMQ.Integration.Tests.Mqtt.Wire;
 using RaftMQ.Mqtt.Messages;
 using RaftMQ.Mqtt.Wire;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Integration.Tests.Mqtt;
 

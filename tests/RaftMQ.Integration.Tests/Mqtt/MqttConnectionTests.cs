@@ -4,9 +4,11 @@ using RaftMQ.Connections;
 using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Mqtt.Connections;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.VirtualHosts;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;

@@ -2,8 +2,9 @@ using RaftMQ.Contracts;
 using RaftMQ.Mqtt;
 using RaftMQ.Mqtt.Connections;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.State;
 
 namespace RaftMQ.Integration.Tests.Mqtt;
 

@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;

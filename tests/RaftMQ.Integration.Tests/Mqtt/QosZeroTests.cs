@@ -1,5 +1,5 @@
 using RabbitMQ.Client;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 
 namespace RaftMQ.Integration.Tests.Mqtt;
 

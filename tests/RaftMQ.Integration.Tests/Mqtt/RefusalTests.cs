@@ -6,8 +6,8 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Integration.Tests.Mqtt.Wire;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
+using RaftMQ.Queues.VirtualHosts;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;

@@ -1,7 +1,7 @@
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
+using RaftMQ.Queues.VirtualHosts;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;

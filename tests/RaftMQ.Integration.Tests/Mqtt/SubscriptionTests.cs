@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;

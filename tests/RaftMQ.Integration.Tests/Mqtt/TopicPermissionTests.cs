@@ -1,8 +1,7 @@
 using System.Text;
 using RaftMQ.Integration.Tests.Amqp;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Statistics;
 using RaftMQ.Queues.Users;
-using RaftMQ.Queues.Views;
 using static RaftMQ.Integration.Tests.Mqtt.Device;
 
 namespace RaftMQ.Integration.Tests.Mqtt;

@@ -6,8 +6,8 @@ using RaftMQ.Consensus;
 using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node.Tests.Telemetry;

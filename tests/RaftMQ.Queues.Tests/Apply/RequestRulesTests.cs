@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Apply;
 
 public sealed class RequestRulesTests
 {

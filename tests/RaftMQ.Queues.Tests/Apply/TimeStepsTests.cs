@@ -1,12 +1,15 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Statistics;
 using RaftMQ.Queues.Tests.Settings;
-using RaftMQ.Queues.Views;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Apply;
 
 /// <summary>Delays, times to live, and queues that nobody uses.</summary>
 public sealed class TimeStepsTests

@@ -1,7 +1,6 @@
 using RaftMQ.Queues.Blocks;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
 using RaftMQ.Simulation.Invariants;
 

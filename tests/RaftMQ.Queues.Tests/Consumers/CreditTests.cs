@@ -1,9 +1,9 @@
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Consumers;
 
 /// <summary>Consumers with <see cref="PrefetchMode.Credit"/>, in a quorum queue.</summary>
 public sealed class CreditTests
@@ -20,7 +20,7 @@ public sealed class CreditTests
         _engine.Delivered().ShouldBeEmpty();
 
         Set(PrefetchMode.More, 1);
-        _engine.Settle(_engine.Results.Deliveries.Single(), Messages.SettleOutcome.Accept);
+        _engine.Settle(_engine.Results.Deliveries.Single(), SettleOutcome.Accept);
         _engine.Delivered().ShouldBeEmpty();
 
         Set(PrefetchMode.More, 2);

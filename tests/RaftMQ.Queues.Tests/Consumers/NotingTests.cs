@@ -1,12 +1,13 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Trash;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Consumers;
 
 /// <summary>After each entry, <see cref="TestEngine"/> compares the state and its memory with a restored snapshot.</summary>
 public sealed class NotingTests

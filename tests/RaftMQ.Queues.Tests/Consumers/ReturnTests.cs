@@ -1,11 +1,11 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
-using static RaftMQ.Queues.Messages.SettleOutcome;
+using static RaftMQ.Queues.Consumers.SettleOutcome;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Consumers;
 
 /// <summary>Which returns count and wait, and the order of a quorum queue, as in RabbitMQ 4.3.</summary>
 public sealed class ReturnTests

@@ -1,13 +1,17 @@
 using System.Text;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.DeadLetters;
 
 /// <summary>What happens to dead-lettered messages.</summary>
 public sealed class DeadLetteringTests

@@ -1,10 +1,13 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
 
-namespace RaftMQ.Queues.Tests.Operations;
+namespace RaftMQ.Queues.Tests.DeadLetters;
 
 /// <summary>A message with large headers has expired in ten queues, whose dead letters go to a headers exchange.</summary>
 public sealed class ForwardDeadLettersTests

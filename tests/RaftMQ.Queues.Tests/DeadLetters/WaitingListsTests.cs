@@ -1,12 +1,15 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.DeadLetters;
 
 /// <summary>Due messages and dead letters that wait for space in a full queue. No test waits for their timer.</summary>
 public sealed class WaitingListsTests

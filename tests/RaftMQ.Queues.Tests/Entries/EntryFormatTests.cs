@@ -1,11 +1,18 @@
 using System.Text;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Migration;
+using RaftMQ.Queues.Mqtt;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Tests.Rules;
+using RaftMQ.Queues.Statistics;
+using RaftMQ.Queues.Tests.Migration;
+using RaftMQ.Queues.Tests.Mqtt;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Queues.Tests.Entries;
 

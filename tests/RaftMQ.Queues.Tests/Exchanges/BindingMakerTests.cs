@@ -1,7 +1,7 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Users;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Exchanges;
 
 public sealed class BindingMakerTests
 {

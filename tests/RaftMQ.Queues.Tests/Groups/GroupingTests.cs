@@ -1,10 +1,13 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.Groups;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Groups;
 
 /// <summary>Message groups. The first letter of a body is its group.</summary>
 public sealed class GroupingTests

@@ -1,8 +1,8 @@
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Keys;
 
 /// <summary>From version 2 on, a node also stores the options of a keyed publish as properties.</summary>
 public sealed class KeyAcrossVersionsTests

@@ -1,8 +1,7 @@
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Routing;
-using RaftMQ.Queues.State;
+using RaftMQ.Queues.Keys;
+using RaftMQ.Queues.Mqtt;
 
-namespace RaftMQ.Queues.Tests.State;
+namespace RaftMQ.Queues.Tests.Keys;
 
 public sealed class KeyIndexTests
 {

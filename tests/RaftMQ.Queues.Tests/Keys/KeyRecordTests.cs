@@ -1,7 +1,7 @@
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.State;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Keys;
 
-namespace RaftMQ.Queues.Tests.State;
+namespace RaftMQ.Queues.Tests.Keys;
 
 public sealed class KeyRecordTests
 {

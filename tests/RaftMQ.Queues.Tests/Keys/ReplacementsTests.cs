@@ -1,11 +1,14 @@
 using System.Text;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Exchanges;
+using RaftMQ.Queues.Keys;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Tests.Mqtt;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Keys;
 
 /// <summary>A publish with a key replaces or cancels waiting messages.</summary>
 public sealed class ReplacementsTests

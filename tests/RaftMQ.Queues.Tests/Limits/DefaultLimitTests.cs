@@ -1,15 +1,21 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Statistics;
 using RaftMQ.Queues.Tests.Settings;
-using RaftMQ.Queues.Views;
-using static RaftMQ.Queues.Tests.Rules.MqttRequests;
+using static RaftMQ.Queues.Tests.Mqtt.MqttRequests;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Limits;
 
 /// <summary>
 /// No default drops a confirmed message. These tests need long queues, so they use an engine without the checks of each entry.

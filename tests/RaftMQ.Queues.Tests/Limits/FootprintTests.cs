@@ -1,14 +1,22 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
+using RaftMQ.Queues.Keys;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Snapshots;
+using RaftMQ.Queues.Tests.Groups;
+using RaftMQ.Queues.Tests.Mqtt;
 using RaftMQ.Queues.Tests.Pages;
-using RaftMQ.Queues.Tests.Rules;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Queues.Tests.Limits;
 
@@ -116,7 +124,7 @@ public sealed class FootprintTests
         Send(1, _ => Request.Encode(new DeclareQueue(QueueName.Of("q"), QueueSettings.Default with { MaxPerGroup = 1 })));
         long before = GC.GetTotalMemory(forceFullCollection: true);
 
-        Send(Messages, i => Request.Encode(Rules.GroupingTests.Grouped("m", $"{i % groups}")));
+        Send(Messages, i => Request.Encode(GroupingTests.Grouped("m", $"{i % groups}")));
 
         long taken = GC.GetTotalMemory(forceFullCollection: true) - before;
         TestContext.Current.TestOutputHelper!.WriteLine($"{groups} groups: {taken / Messages} bytes for a message");
@@ -142,7 +150,7 @@ public sealed class FootprintTests
         ShouldFit("deadlines of delays", i => Request.Encode(
             new Publish(MessageContent.For(Name(0), default)) { DelayMs = 60_000 + (keys[i] * 100L) }));
         ShouldFit("groups, ids, keys, origins and shared bodies", i => Request.Encode(
-            new Publish(Rules.GroupingTests.Grouped("m", $"{keys[i]}").Content with { Exchange = "amq.fanout"u8.ToArray() })
+            new Publish(GroupingTests.Grouped("m", $"{keys[i]}").Content with { Exchange = "amq.fanout"u8.ToArray() })
             {
                 Id = BitConverter.GetBytes(keys[i]),
                 Priority = (byte)(keys[i] % 10),

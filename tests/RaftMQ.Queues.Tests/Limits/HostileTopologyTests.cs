@@ -1,6 +1,8 @@
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Simulation;
 using RaftMQ.Simulation.Cluster;

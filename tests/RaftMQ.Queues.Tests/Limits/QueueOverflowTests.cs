@@ -1,11 +1,11 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Limits;
 
 /// <summary>The limits of a queue's length, and those of the cluster.</summary>
 public sealed class QueueOverflowTests

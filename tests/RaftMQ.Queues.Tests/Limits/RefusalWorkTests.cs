@@ -1,8 +1,11 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Queues.Tests.Limits;
 

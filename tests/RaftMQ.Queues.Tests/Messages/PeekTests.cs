@@ -1,8 +1,8 @@
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
 
-namespace RaftMQ.Queues.Tests.Views;
+namespace RaftMQ.Queues.Tests.Messages;
 
 /// <summary>Reading messages without receiving them.</summary>
 public sealed class PeekTests

@@ -1,12 +1,16 @@
 using System.Text;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Groups;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Migration;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Streams;
+using RaftMQ.Queues.Tests.Mqtt;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Migration;
 
 /// <summary>Messages that come from another cluster, or have gone there.</summary>
 public sealed class ImportsTests

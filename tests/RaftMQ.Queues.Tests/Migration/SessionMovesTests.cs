@@ -1,9 +1,13 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Migration;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Tests.Mqtt;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Migration;
 
 /// <summary>MQTT sessions that come from another cluster, or have gone there.</summary>
 public sealed class SessionMovesTests

@@ -1,8 +1,13 @@
 using System.Globalization;
 using System.Text;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
+using RaftMQ.Queues.Publishes;
 
 namespace RaftMQ.Queues.Tests.Model;
 

@@ -1,11 +1,21 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Migration;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Tests.Migration;
+using RaftMQ.Queues.Tests.Mqtt;
 using RaftMQ.Queues.Users;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Queues.Tests.Model;
 
@@ -264,8 +274,8 @@ internal sealed class RandomHistory
     {
         (QueueName session, QueueName stream) = (QueueName.Of("s"), QueueName.Of("events"));
         (Utf8Text bookmark, Utf8Text all, Utf8Text fanout) = (Utf8Text.Of("b"), Utf8Text.Of("#"), Utf8Text.Of("amq.fanout"));
-        ExportedSession exported = Rules.SessionMovesTests.Exported with { User = User.TagOf("a"), ExpiryMs = 100_000 };
-        var message = new ExportedMessage(Rules.Mqtt.Message("a/b", "m").Content, MessageState.Ready);
+        ExportedSession exported = SessionMovesTests.Exported with { User = User.TagOf("a"), ExpiryMs = 100_000 };
+        var message = new ExportedMessage(MqttRequests.Message("a/b", "m").Content, MessageState.Ready);
         QueueSettings expiring = QueueSettings.Default with
         {
             TimeToLiveMs = 5,
@@ -282,7 +292,7 @@ internal sealed class RandomHistory
             Step(SessionStep.Add, exported with { Scans = [new(all, Utf8Text.Of(_random.Pick("", "a/b", "b")))] }),
             Step(SessionStep.Complete, exported),
             new ImportMessages(MqttQueues.RetainedOf(0), [message]),
-            Rules.Mqtt.Retained("b", "m"),
+            MqttRequests.Retained("b", "m"),
             new ClaimQueue(session, Session: 1, Consumer: 1_000_000, Prefetch: 1)
             {
                 User = exported.User,
@@ -314,9 +324,9 @@ internal sealed class RandomHistory
         {
             string client = $"d{place}";
             uint session = 1_000 + (uint)place;
-            connects.Add(Rules.Mqtt.Connect(client, session) with { ExpiryMs = expiryMs });
-            connects.AddRange(Rules.Mqtt.Filter(client, session, "#"), new EndSession(session), Rules.Mqtt.Message("t", "m"));
-            evictions.Add(new DeleteQueue(Rules.Mqtt.QueueOf(client)) { IfDormant = true });
+            connects.Add(MqttRequests.Connect(client, session) with { ExpiryMs = expiryMs });
+            connects.AddRange(MqttRequests.Filter(client, session, "#"), new EndSession(session), MqttRequests.Message("t", "m"));
+            evictions.Add(new DeleteQueue(MqttRequests.QueueOf(client)) { IfDormant = true });
         }
 
         Batch(0, connects);

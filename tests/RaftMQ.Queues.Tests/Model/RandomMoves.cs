@@ -1,6 +1,7 @@
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Migration;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Tests.Model;

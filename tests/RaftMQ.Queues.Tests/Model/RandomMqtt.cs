@@ -1,11 +1,16 @@
 using System.Text;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
+using RaftMQ.Queues.Keys;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Publishes;
+using RaftMQ.Queues.State;
 using RaftMQ.Queues.Users;
-using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Model;
 

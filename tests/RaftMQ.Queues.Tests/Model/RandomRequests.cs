@@ -1,11 +1,22 @@
 using System.Text;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Groups;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Migration;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Statistics;
+using RaftMQ.Queues.Streams;
+using RaftMQ.Queues.Tests.Mqtt;
+using RaftMQ.Queues.Trash;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Queues.Tests.Model;
 
@@ -295,7 +306,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             : random.Pick(MessageState.Delayed, MessageState.Delayed, MessageState.Parked);
         Publish publish = NextPublishWithoutKey(queue);
         MessageContent content = !isReady ? publish.Content
-            : Rules.Mqtt.Message(random.Pick("a", "a/b"), random.Pick("m", "m", "")).Content;
+            : MqttRequests.Message(random.Pick("a", "a/b"), random.Pick("m", "m", "")).Content;
         var origin = Origin.Of(new(content.Exchange), new(content.RoutingKey), lastValue: new(_mqtt.NextKey()));
         return new ExportedMessage(content, state)
         {

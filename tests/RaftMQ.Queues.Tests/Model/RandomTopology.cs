@@ -1,10 +1,13 @@
 using System.Text;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.DeadLetters;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Queues.Tests.Model;
 

@@ -1,12 +1,19 @@
 using System.Collections.Concurrent;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Migration;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Tests.Rules;
-using RaftMQ.Queues.Tests.Views;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Tests.Publishes;
+using RaftMQ.Queues.Tests.Streams;
+using RaftMQ.Queues.Tests.Users;
+using RaftMQ.Queues.Trash;
 
 namespace RaftMQ.Queues.Tests.Model;
 

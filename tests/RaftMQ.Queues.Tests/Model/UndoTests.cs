@@ -1,8 +1,10 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Trash;
 
 namespace RaftMQ.Queues.Tests.Model;
 

@@ -1,13 +1,18 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
-using static RaftMQ.Queues.Tests.Rules.MqttRequests;
+using RaftMQ.Queues.State;
+using static RaftMQ.Queues.Tests.Mqtt.MqttRequests;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Mqtt;
 
 /// <summary>The owners and the packet ids of MQTT sessions.</summary>
 public sealed class ClaimsTests

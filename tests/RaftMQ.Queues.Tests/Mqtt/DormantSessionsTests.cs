@@ -1,10 +1,12 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Migration;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Views;
-using static RaftMQ.Queues.Tests.Rules.MqttRequests;
+using RaftMQ.Queues.State;
+using static RaftMQ.Queues.Tests.Mqtt.MqttRequests;
 
-namespace RaftMQ.Queues.Tests.Views;
+namespace RaftMQ.Queues.Tests.Mqtt;
 
 public sealed class DormantSessionsTests
 {

@@ -1,12 +1,16 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.Keys;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
+using RaftMQ.Queues.Policies;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.State;
 using RaftMQ.Queues.Tests.Settings;
-using RaftMQ.Queues.Views;
-using static RaftMQ.Queues.Tests.Rules.MqttRequests;
+using static RaftMQ.Queues.Tests.Mqtt.MqttRequests;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Mqtt;
 
 /// <summary>Subscriptions and retained messages.</summary>
 public sealed class FiltersTests

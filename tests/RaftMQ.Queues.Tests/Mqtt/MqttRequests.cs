@@ -1,11 +1,12 @@
 using System.Text;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Routing;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Publishes;
+using RaftMQ.Queues.State;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Mqtt;
 
 /// <summary>The requests of MQTT connections. The consumer of a connection has the id of its session.</summary>
 internal static class MqttRequests

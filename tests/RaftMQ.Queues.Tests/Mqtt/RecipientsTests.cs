@@ -1,12 +1,13 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.State;
 using RaftMQ.Queues.Users;
-using RaftMQ.Queues.Views;
-using static RaftMQ.Queues.Tests.Rules.MqttRequests;
+using static RaftMQ.Queues.Tests.Mqtt.MqttRequests;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Mqtt;
 
 /// <summary>Which messages a session gets, where the random histories rarely or never come.</summary>
 public sealed class RecipientsTests

@@ -1,14 +1,18 @@
 using System.Diagnostics;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.State;
 using RaftMQ.Queues.Users;
-using RaftMQ.Queues.Views;
-using static RaftMQ.Queues.Tests.Rules.MqttRequests;
+using static RaftMQ.Queues.Tests.Mqtt.MqttRequests;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Mqtt;
 
 public sealed class WillsTests
 {

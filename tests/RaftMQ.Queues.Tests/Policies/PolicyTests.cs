@@ -1,8 +1,11 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Patterns;
 using RaftMQ.Queues.Policies;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Snapshots;
@@ -46,8 +49,8 @@ public sealed class PolicyTests
     [InlineData(Quorum, "message-ttl=1", ClassicQueues)]
     [InlineData(Quorum, "expires=1", ClassicQueues)]
     [InlineData(Classic, "max-length=3", QuorumQueues)]
-    [InlineData(Classic, "max-length=3", Exchanges)]
-    [InlineData(Classic, "max-length-bytes=200", Streams)]
+    [InlineData(Classic, "max-length=3", PolicyScope.Exchanges)]
+    [InlineData(Classic, "max-length-bytes=200", PolicyScope.Streams)]
     [InlineData(Classic, "max-length=3 delivery-limit=5", All)]
     [InlineData(Quorum, "max-length=3 queue-mode=lazy", All)]
     [InlineData(Quorum, "max-length-bytes=200 max-age=1h", All)]

@@ -1,6 +1,7 @@
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Routing;

@@ -1,4 +1,5 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;

@@ -1,6 +1,6 @@
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Snapshots;
-using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Queues.Tests.Snapshots;
 

@@ -1,13 +1,15 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Snapshots;
-using RaftMQ.Queues.State;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 
 namespace RaftMQ.Queues.Tests.Snapshots;
 

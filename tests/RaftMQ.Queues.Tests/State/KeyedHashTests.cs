@@ -1,11 +1,11 @@
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;
-using RaftMQ.Queues.Tests.Rules;
+using RaftMQ.Queues.Tests.Groups;
 
 namespace RaftMQ.Queues.Tests.State;
 

@@ -1,8 +1,8 @@
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.Statistics;
 
-namespace RaftMQ.Queues.Tests.Views;
+namespace RaftMQ.Queues.Tests.Statistics;
 
 /// <summary>The numbers that the overview and the metrics show.</summary>
 public sealed class QueueCountersTests

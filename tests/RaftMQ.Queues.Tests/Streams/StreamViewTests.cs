@@ -1,11 +1,13 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Streams;
 
-namespace RaftMQ.Queues.Tests.Views;
+namespace RaftMQ.Queues.Tests.Streams;
 
 /// <summary>Offsets, times and retention of a stream.</summary>
 public sealed class StreamViewTests

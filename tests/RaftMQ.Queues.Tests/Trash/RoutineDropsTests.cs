@@ -1,14 +1,19 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Statistics;
+using RaftMQ.Queues.Tests.Mqtt;
 using RaftMQ.Queues.Tests.Settings;
-using RaftMQ.Queues.Views;
-using static RaftMQ.Queues.Tests.Rules.MqttRequests;
+using RaftMQ.Queues.Trash;
+using static RaftMQ.Queues.Tests.Mqtt.MqttRequests;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Trash;
 
 /// <summary>What the engine drops unasked goes to the trash, and can come back.</summary>
 public sealed class RoutineDropsTests

@@ -1,13 +1,21 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
+using RaftMQ.Queues.Keys;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Snapshots;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Streams;
+using RaftMQ.Queues.Tests.Groups;
+using RaftMQ.Queues.Trash;
+using RaftMQ.Queues.VirtualHosts;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Trash;
 
 /// <summary>What the model cannot check: the room of the trash, and what its entries say.</summary>
 public sealed class TrashingTests

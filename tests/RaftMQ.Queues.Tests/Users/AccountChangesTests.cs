@@ -1,10 +1,11 @@
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.Users;
+using RaftMQ.Queues.VirtualHosts;
 
-namespace RaftMQ.Queues.Tests.Rules;
+namespace RaftMQ.Queues.Tests.Users;
 
 /// <summary>Users, permissions and tokens in the state.</summary>
 public sealed class AccountChangesTests

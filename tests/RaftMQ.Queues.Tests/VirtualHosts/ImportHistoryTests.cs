@@ -1,7 +1,9 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Snapshots;
+using RaftMQ.Queues.Users;
+using RaftMQ.Queues.VirtualHosts;
 
-namespace RaftMQ.Queues.Tests.State;
+namespace RaftMQ.Queues.Tests.VirtualHosts;
 
 public sealed class ImportHistoryTests
 {

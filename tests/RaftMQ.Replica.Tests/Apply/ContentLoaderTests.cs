@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;

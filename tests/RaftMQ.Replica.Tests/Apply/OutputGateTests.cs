@@ -1,11 +1,13 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Apply;

@@ -1,7 +1,9 @@
 using System.Text;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Replica.Tests.Batches;

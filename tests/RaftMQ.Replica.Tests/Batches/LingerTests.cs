@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Batches;

@@ -1,5 +1,4 @@
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Replica.Batches;
 
 namespace RaftMQ.Replica.Tests.Batches;

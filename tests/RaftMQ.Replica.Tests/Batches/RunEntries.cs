@@ -1,5 +1,5 @@
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Batches;

@@ -1,7 +1,10 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Exchanges;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Capacity;

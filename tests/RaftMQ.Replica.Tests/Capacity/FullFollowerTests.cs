@@ -1,5 +1,5 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage.Snapshots;
 

@@ -1,7 +1,7 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Capacity;

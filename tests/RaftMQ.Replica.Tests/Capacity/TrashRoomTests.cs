@@ -1,6 +1,7 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Capacity;

@@ -1,7 +1,9 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Exchanges;
+using RaftMQ.Queues.Publishes;
+using RaftMQ.Queues.Trash;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Requests;
 

@@ -1,5 +1,5 @@
 using RaftMQ.Consensus;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Members;

@@ -1,11 +1,12 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Requests;
 

@@ -1,6 +1,5 @@
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 

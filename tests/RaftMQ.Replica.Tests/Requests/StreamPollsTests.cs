@@ -1,6 +1,7 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Streams;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Requests;

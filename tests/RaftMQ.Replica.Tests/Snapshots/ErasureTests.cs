@@ -1,12 +1,13 @@
 using System.Text;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Requests;

@@ -12,7 +12,7 @@ using RaftMQ.Embedded;
 using RaftMQ.Node;
 using RaftMQ.Node.Limits;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Hosting;

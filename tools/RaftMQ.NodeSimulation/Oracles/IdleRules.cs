@@ -1,7 +1,7 @@
 using RaftMQ.NodeSimulation.Roles;
 using RaftMQ.NodeSimulation.Runs;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Views;
 
 namespace RaftMQ.NodeSimulation.Oracles;
 

@@ -4,10 +4,9 @@ using RaftMQ.Broker.Messages;
 using RaftMQ.Broker.Security;
 using RaftMQ.Broker.Session;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 using RaftMQ.Simulation.Traces;
 
 namespace RaftMQ.NodeSimulation.Roles;

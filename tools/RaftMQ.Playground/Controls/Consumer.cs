@@ -1,9 +1,7 @@
 using System.Text;
 using RaftMQ.Playground.Playbacks;
 using RaftMQ.Playground.Views;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Cluster;

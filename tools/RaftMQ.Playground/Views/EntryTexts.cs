@@ -1,9 +1,13 @@
 using System.Text;
 using RaftMQ.Consensus;
 using RaftMQ.Playground.Controls;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Limits;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Playground.Views;

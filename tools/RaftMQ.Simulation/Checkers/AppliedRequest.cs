@@ -1,5 +1,5 @@
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Results;
 using RaftMQ.Simulation.Histories;
 using RaftMQ.Simulation.Model;

@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Simulation.Histories;
 
 namespace RaftMQ.Simulation.Checkers;

@@ -1,5 +1,6 @@
 using System.Text;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Histories;
 

@@ -1,5 +1,6 @@
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Histories;

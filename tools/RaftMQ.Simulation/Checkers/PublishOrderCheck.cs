@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Histories;

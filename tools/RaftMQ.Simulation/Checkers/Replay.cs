@@ -170,9 +170,9 @@ internal sealed class Replay
     private void Add(in CommittedEntry entry, in Request request, ModelResults expected, int place)
     {
         RequestResult reply = expected.Requests[place];
-        bool isReceive = expected.Operations[place] is Queues.Operations.Receive;
-        bool isSettle = expected.Operations[place] is Queues.Operations.Settle;
-        bool isTransaction = expected.Operations[place] is Queues.Operations.Transaction && reply.Refusal == Refusal.None;
+        bool isReceive = expected.Operations[place] is Queues.Consumers.Receive;
+        bool isSettle = expected.Operations[place] is Queues.Consumers.Settle;
+        bool isTransaction = expected.Operations[place] is Queues.Publishes.Transaction && reply.Refusal == Refusal.None;
         var applied = new AppliedRequest(
             entry.Index, entry.TimeMs, RequestIdentity.Of(request), request.ReadOperation(), Comparable(reply))
         {

@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Simulation.Cluster;

@@ -1,8 +1,6 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Simulation.Cluster;

@@ -1,6 +1,6 @@
 using System.Text;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Histories;

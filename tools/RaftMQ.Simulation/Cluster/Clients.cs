@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Histories;
 using RaftMQ.Simulation.Runs;

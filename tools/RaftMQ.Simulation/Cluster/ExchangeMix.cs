@@ -1,8 +1,7 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Simulation.Cluster;
 

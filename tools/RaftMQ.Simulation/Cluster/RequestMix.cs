@@ -1,14 +1,20 @@
 using System.Globalization;
 using System.Text;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
+using RaftMQ.Queues.Groups;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Streams;
+using RaftMQ.Queues.Trash;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Runs;
 

@@ -1,4 +1,5 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Requests;

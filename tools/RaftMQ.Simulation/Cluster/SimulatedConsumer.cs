@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Simulation.Invariants;

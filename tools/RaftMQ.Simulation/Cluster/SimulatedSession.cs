@@ -1,7 +1,6 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Histories;

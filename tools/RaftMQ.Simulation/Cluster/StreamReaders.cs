@@ -1,8 +1,8 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Results;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Runs;

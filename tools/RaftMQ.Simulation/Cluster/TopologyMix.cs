@@ -1,9 +1,11 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Simulation.Cluster;
 

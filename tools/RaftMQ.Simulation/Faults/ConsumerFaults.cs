@@ -1,7 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.State;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Invariants;
 using RaftMQ.Simulation.Runs;

@@ -1,6 +1,6 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Simulation.Runs;

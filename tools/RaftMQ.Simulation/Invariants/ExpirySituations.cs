@@ -1,6 +1,8 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;
 using RaftMQ.Simulation.Runs;

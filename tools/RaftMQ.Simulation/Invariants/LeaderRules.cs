@@ -1,7 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Replica;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Runs;

@@ -1,6 +1,5 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Consumers;
 
 namespace RaftMQ.Simulation.Invariants;
 

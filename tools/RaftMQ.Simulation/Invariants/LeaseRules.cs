@@ -1,6 +1,8 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Invariants;

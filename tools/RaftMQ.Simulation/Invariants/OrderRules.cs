@@ -1,6 +1,7 @@
+using RaftMQ.Queues.Groups;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.State;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Streams;
 
 namespace RaftMQ.Simulation.Invariants;
 

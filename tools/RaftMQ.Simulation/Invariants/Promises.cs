@@ -1,9 +1,13 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Trash;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Simulation.Invariants;
 

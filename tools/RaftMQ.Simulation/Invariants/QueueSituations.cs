@@ -1,10 +1,14 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Exchanges;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Invariants;

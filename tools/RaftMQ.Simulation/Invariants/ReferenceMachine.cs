@@ -1,10 +1,12 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Snapshots;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Invariants;

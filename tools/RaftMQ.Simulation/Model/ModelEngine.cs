@@ -1,10 +1,23 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Migration;
+using RaftMQ.Queues.Mqtt;
+using RaftMQ.Queues.Policies;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Statistics;
+using RaftMQ.Queues.Streams;
+using RaftMQ.Queues.Trash;
+using RaftMQ.Queues.Users;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Simulation.Model;
 

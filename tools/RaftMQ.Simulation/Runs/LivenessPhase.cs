@@ -1,7 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Routing;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Mqtt;
+using RaftMQ.Queues.State;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Simulation.Cluster;

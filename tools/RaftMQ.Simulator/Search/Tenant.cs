@@ -1,13 +1,19 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
+using RaftMQ.Queues.Groups;
+using RaftMQ.Queues.Keys;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Streams;
+using RaftMQ.Queues.Trash;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Simulation.Invariants;
 
 namespace RaftMQ.Simulator.Search;

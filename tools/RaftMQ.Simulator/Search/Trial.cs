@@ -64,7 +64,7 @@ internal sealed record Trial(IReadOnlyList<Step> Steps, Step MainStep, bool IsSu
         long diskBytes = engine.MessageBytes + (2 * snapshotBytes) + reserveBytes;
 
         // The trash counts against no limit of the virtual host. It has estimates and limits of its own.
-        Queues.Views.TrashUse trash = engine.TrashUseOf(Tenant.VirtualHost);
+        Queues.Trash.TrashUse trash = engine.TrashUseOf(Tenant.VirtualHost);
         long memoryBytes = engine.Used(Tenant.VirtualHost, Resource.MemoryBytes) + trash.MemoryBytes;
         long countedDiskBytes = DiskShare.UsedBy(engine, Tenant.VirtualHost) + trash.DiskBytes;
         bool isSuspect = heapBytes > MaxRatioOfBytes * (memoryBytes + (FreeMemoryBytes / 16));

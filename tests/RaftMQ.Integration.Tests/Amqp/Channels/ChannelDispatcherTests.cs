@@ -1,7 +1,7 @@
 using RabbitMQ.Client;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Integration.Tests.Amqp.Channels;

@@ -161,7 +161,7 @@ public sealed class ConsumerTests : ChannelTest
         Task closed = Channel.CloseAsync();
         await TestCluster.EventuallyAsync(() => Cluster.Node.Refused >= 4);
 
-        Cluster.Node.Submitted.Distinct().ShouldBe([Queues.Operations.OperationKind.Settle]);
+        Cluster.Node.Submitted.Distinct().ShouldBe([Queues.Apply.OperationKind.Settle]);
         Cluster.Node.IsRefusing = false;
         await closed;
         await TestCluster.EventuallyAsync(() => Cluster.QueuesOf(1).Status.MessageCount == 0);

@@ -1,7 +1,9 @@
 using RabbitMQ.Client;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Users;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Integration.Tests.Amqp.Channels;
 

@@ -1,7 +1,9 @@
 using RabbitMQ.Client;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;

@@ -2,7 +2,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Amqp.Wire;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 

@@ -4,7 +4,7 @@ using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Integration.Tests.Amqp.Channels;

@@ -2,8 +2,10 @@ using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Integration.Tests.Amqp.Channels;
 

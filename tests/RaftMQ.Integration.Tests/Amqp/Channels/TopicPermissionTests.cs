@@ -1,7 +1,8 @@
 using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 
@@ -88,7 +89,7 @@ public sealed class TopicPermissionTests
     {
         await using TestCluster cluster = await StartAsync();
         await cluster.DoAsync(new SetUser(User) { Role = UserRole.Operator });
-        await cluster.DoAsync(new DeclareExchange(0, Queues.Utf8Text.Of("other"), new(Queues.Settings.ExchangeType.Topic)));
+        await cluster.DoAsync(new DeclareExchange(0, Queues.Utf8Text.Of("other"), new(Queues.Exchanges.ExchangeType.Topic)));
         await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, "other", "^mine$", "")));
         await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, Topic, "^mine$", "")));
         using var http = new HttpClient { BaseAddress = new Uri(cluster.Urls[0], "api/") };

@@ -4,7 +4,6 @@ using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Connections.Sending;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Integration.Tests.Amqp.Connections;

@@ -2,9 +2,10 @@ using System.Collections.Concurrent;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Publishes;
 
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
 

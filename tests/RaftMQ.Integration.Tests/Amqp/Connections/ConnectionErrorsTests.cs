@@ -6,8 +6,8 @@ using RabbitMQ.Client.Exceptions;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Cli;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
 

@@ -6,7 +6,7 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Integration.Tests.Amqp.Connections;

@@ -2,8 +2,8 @@ using System.Net.Sockets;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Broker.Security;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Integration.Tests.Amqp.Connections;

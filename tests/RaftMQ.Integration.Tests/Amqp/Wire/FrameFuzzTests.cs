@@ -2,11 +2,12 @@ using System.Buffers;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker.Messages;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Integration.Tests.Amqp.Wire;
 

@@ -2,7 +2,7 @@ using RaftMQ.Amqp10.Filters;
 using RaftMQ.Amqp10.Messages;
 using RaftMQ.Amqp10.Wire;
 using RaftMQ.Broker.Streams;
-using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Testing.Amqp10;
 using static RaftMQ.Testing.Amqp10.Amqp10Codec;
 

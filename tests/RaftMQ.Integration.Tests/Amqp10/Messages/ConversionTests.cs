@@ -4,11 +4,12 @@ using RaftMQ.Amqp10.Wire;
 using RaftMQ.Broker.Messages;
 using RaftMQ.Integration.Tests.Amqp10.Wire;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Settings;
 using RaftMQ.Testing.Amqp10;
 using static RaftMQ.Testing.Amqp10.RawMessage;
 

@@ -1,8 +1,8 @@
 using RaftMQ.Amqp10.Messages;
 using RaftMQ.Amqp10.Wire;
 using RaftMQ.Integration.Tests.Amqp10.Wire;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
 using RaftMQ.Testing.Amqp10;
 
 namespace RaftMQ.Integration.Tests.Amqp10.Messages;

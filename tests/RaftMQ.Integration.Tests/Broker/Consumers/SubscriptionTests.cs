@@ -8,9 +8,8 @@ using RaftMQ.Broker.Streams;
 using RaftMQ.Connections;
 using RaftMQ.Integration.Tests.Connections;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Integration.Tests.Broker.Consumers;

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Integration.Tests.Broker.Problems;
 

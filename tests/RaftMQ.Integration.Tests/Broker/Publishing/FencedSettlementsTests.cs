@@ -2,9 +2,9 @@ using RabbitMQ.Client;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Integration.Tests.Broker.Publishing;
 

@@ -1,9 +1,9 @@
 using RaftMQ.Broker.Security;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
+using RaftMQ.Queues.State;
 using RaftMQ.Queues.Users;
-using RaftMQ.Queues.Views;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Broker.Security;

@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Broker.Security;

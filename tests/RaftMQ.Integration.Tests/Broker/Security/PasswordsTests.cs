@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using RaftMQ.Broker.Security;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Broker.Security;

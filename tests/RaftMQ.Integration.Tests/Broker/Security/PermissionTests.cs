@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;

@@ -1,5 +1,5 @@
 using RaftMQ.Broker.Security;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 

@@ -3,7 +3,6 @@ using RabbitMQ.Client.Events;
 using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Testing.Amqp10;
 using RaftMQ.Testing.Http;
 

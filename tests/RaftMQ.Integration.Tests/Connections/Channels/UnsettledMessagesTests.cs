@@ -2,8 +2,8 @@ using RaftMQ.Broker.Consumers;
 using RaftMQ.Broker.Messages;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Connections.Channels;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Messages;
 
 namespace RaftMQ.Integration.Tests.Connections.Channels;
 

@@ -1,6 +1,6 @@
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Integration.Tests.Connections.Listening;
 

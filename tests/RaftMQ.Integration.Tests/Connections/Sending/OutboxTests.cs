@@ -4,9 +4,10 @@ using System.IO.Pipelines;
 using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Connections.Sending;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Integration.Tests.Connections.Sending;
 

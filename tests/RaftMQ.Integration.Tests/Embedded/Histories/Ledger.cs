@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Integration.Tests.Embedded.Histories;

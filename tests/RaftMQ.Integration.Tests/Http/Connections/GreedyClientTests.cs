@@ -6,7 +6,7 @@ using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Broker.Session;
 using RaftMQ.Http.Connections;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Connections;

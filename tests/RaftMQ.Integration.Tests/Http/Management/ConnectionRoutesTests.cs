@@ -16,7 +16,7 @@ public sealed class ConnectionRoutesTests
         await using TestCluster cluster = await SecuredCluster.StartAsync(1);
         await using IConnection shop = await ConsumeAsync(cluster, "shop");
         await using IConnection mailer = await ConsumeAsync(cluster, "mailer");
-        await cluster.DoAsync(new RaftMQ.Queues.Operations.SetUser("shop") { Tags = "management" });
+        await cluster.DoAsync(new RaftMQ.Queues.Users.SetUser("shop") { Tags = "management" });
 
         (await ListedUsersAsync(cluster, $"shop:{SecuredCluster.Password}")).ShouldBe(["shop"]);
         (await ListedUsersAsync(cluster, "guest:guest")).ShouldBe(["mailer", "shop"]);

@@ -2,7 +2,7 @@ using System.Text.Json;
 using RaftMQ.Broker.Messages;
 using RaftMQ.Broker.Session;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Messages;

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Contract;
-using RaftMQ.Queues.Messages;
+using RaftMQ.Queues.Migration;
 
 namespace RaftMQ.Integration.Tests.Http.Messages;
 

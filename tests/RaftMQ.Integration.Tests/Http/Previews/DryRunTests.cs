@@ -4,7 +4,7 @@ using RaftMQ.Broker.Previews;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Previews;

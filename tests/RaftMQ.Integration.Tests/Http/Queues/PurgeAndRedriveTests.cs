@@ -1,7 +1,7 @@
 using System.Text.Json;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;

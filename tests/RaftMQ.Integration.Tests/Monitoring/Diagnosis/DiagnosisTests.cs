@@ -3,7 +3,7 @@ using RabbitMQ.Client.Exceptions;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Integration.Tests.Http.Management.Statistics;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.VirtualHosts;
 
 namespace RaftMQ.Integration.Tests.Monitoring.Diagnosis;
 

@@ -26,7 +26,7 @@ public sealed class DropTests
     [InlineData("user.new", "order.created order.*", null)]
     [InlineData("order.paid", "order.* order.pain", null)]
     public void The_closest_binding_is_found_also_through_wildcards(string key, string bindings, string? closest) =>
-        new RouteHint("x", RaftMQ.Queues.Settings.ExchangeType.Topic, key, [.. bindings.Split(' ').Select(Utf8Text.Of)]).Closest
+        new RouteHint("x", RaftMQ.Queues.Exchanges.ExchangeType.Topic, key, [.. bindings.Split(' ').Select(Utf8Text.Of)]).Closest
             .ShouldBe(closest);
 
     [Theory]
@@ -36,13 +36,13 @@ public sealed class DropTests
     [InlineData("account.unlocked", "account.locked", false)]
     [InlineData("tenant-18", "tenant-17", false)]
     public void Only_a_typo_is_a_near_miss(string key, string binding, bool isTypo) =>
-        new RouteHint("x", RaftMQ.Queues.Settings.ExchangeType.Topic, key, [Utf8Text.Of(binding)]).IsNearMiss.ShouldBe(isTypo);
+        new RouteHint("x", RaftMQ.Queues.Exchanges.ExchangeType.Topic, key, [Utf8Text.Of(binding)]).IsNearMiss.ShouldBe(isTypo);
 
     [Theory]
     [InlineData("amq.topic", true)]
     [InlineData("shop", false)]
     public void A_drop_with_a_matching_binding_names_offline_sessions_only_for_the_exchange_of_MQTT(string name, bool isNamed) =>
-        new RouteHint(name, RaftMQ.Queues.Settings.ExchangeType.Topic, "door.1", [Utf8Text.Of("door.*")]).Text
+        new RouteHint(name, RaftMQ.Queues.Exchanges.ExchangeType.Topic, "door.1", [Utf8Text.Of("door.*")]).Text
             .Contains("offline MQTT sessions", StringComparison.Ordinal).ShouldBe(isNamed);
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class DropTests
     {
         FieldTable binding = FieldTable.Of([new("wanted", new string('€', characters))]);
 
-        var hint = new RouteHint("x", RaftMQ.Queues.Settings.ExchangeType.Headers, "", [new(binding.Encoded)])
+        var hint = new RouteHint("x", RaftMQ.Queues.Exchanges.ExchangeType.Headers, "", [new(binding.Encoded)])
         {
             Headers = FieldTable.Of([new("other", "")]),
         };

@@ -5,9 +5,10 @@ using RaftMQ.Contracts;
 using RaftMQ.Integration.Tests.Http.Management.Statistics;
 using RaftMQ.Monitoring.Diagnosis;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 

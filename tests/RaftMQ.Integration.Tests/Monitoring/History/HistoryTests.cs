@@ -3,10 +3,12 @@ using RaftMQ.Broker.Session;
 using RaftMQ.Integration.Tests.Http.Management.Statistics;
 using RaftMQ.Monitoring.History;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 

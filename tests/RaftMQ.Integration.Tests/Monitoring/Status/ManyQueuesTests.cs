@@ -4,12 +4,14 @@ using RabbitMQ.Client.Events;
 using RaftMQ.Broker.Session;
 using RaftMQ.Monitoring.Status;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.Statistics;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 

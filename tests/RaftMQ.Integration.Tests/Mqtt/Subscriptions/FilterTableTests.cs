@@ -1,6 +1,6 @@
 using RaftMQ.Mqtt.Subscriptions;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 
 namespace RaftMQ.Integration.Tests.Mqtt.Subscriptions;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using RaftMQ.Mqtt.Wire;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 
 namespace RaftMQ.Integration.Tests.Mqtt.Wire;
 

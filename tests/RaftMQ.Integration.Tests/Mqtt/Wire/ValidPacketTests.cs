@@ -1,6 +1,6 @@
 using System.Buffers;
 using RaftMQ.Mqtt.Wire;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 
 namespace RaftMQ.Integration.Tests.Mqtt.Wire;
 

@@ -1,6 +1,5 @@
 using RaftMQ.Broker.Security;
 using RaftMQ.Broker.Users;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;

@@ -1,8 +1,8 @@
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 

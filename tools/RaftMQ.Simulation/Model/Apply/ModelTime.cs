@@ -1,4 +1,4 @@
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;

@@ -1,8 +1,8 @@
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
 
 namespace RaftMQ.Simulation.Model;
 

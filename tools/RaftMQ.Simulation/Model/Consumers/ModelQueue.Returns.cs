@@ -1,10 +1,12 @@
+using RaftMQ.Queues.Consumers;
+using RaftMQ.Queues.DeadLetters;
+using RaftMQ.Queues.Keys;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Rules;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Statistics;
+using RaftMQ.Queues.Trash;
 
 namespace RaftMQ.Simulation.Model;
 

@@ -1,10 +1,11 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Statistics;
 
 namespace RaftMQ.Simulation.Model;
 

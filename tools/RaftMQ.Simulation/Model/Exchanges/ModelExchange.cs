@@ -1,5 +1,5 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Exchanges;
 
 namespace RaftMQ.Simulation.Model;
 

@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Messages;
 
 namespace RaftMQ.Simulation.Model;

@@ -1,6 +1,11 @@
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Apply;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Policies;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 

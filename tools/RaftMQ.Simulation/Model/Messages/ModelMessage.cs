@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Results;
 using HolderKind = RaftMQ.Queues.Messages.Holder;

@@ -1,4 +1,6 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.DeadLetters;
+using RaftMQ.Queues.Keys;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
 

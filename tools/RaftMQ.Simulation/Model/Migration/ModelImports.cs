@@ -1,10 +1,12 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Migration;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Statistics;
 
 namespace RaftMQ.Simulation.Model;
 

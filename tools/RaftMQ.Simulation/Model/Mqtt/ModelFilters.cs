@@ -1,9 +1,10 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Routing;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
 
 namespace RaftMQ.Simulation.Model;
 

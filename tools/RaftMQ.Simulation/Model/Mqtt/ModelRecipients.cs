@@ -1,11 +1,10 @@
 using System.Text.RegularExpressions;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Patterns;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.State;
 using RaftMQ.Queues.Users;
-using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 

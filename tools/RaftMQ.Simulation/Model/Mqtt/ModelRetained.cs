@@ -1,12 +1,13 @@
 using System.Text;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Administration;
+using RaftMQ.Queues.Keys;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
 
 namespace RaftMQ.Simulation.Model;
 

@@ -3,11 +3,11 @@ using System.Text;
 using System.Text.RegularExpressions;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Trash;
 
 namespace RaftMQ.Simulation.Model;
 

@@ -1,12 +1,13 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Groups;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
+using RaftMQ.Queues.State;
 
 namespace RaftMQ.Simulation.Model;
 

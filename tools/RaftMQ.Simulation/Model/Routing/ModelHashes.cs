@@ -1,10 +1,9 @@
 using System.Globalization;
 using System.IO.Hashing;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Routing;
-using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 

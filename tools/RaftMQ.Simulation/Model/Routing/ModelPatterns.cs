@@ -1,8 +1,7 @@
 using System.Text;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
-using RaftMQ.Queues.Views;
 
 namespace RaftMQ.Simulation.Model;
 

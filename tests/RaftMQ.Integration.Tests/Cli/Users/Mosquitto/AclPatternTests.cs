@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using RaftMQ.Cli.Users.Mosquitto;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Routing;
+using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Integration.Tests.Cli.Users.Mosquitto;

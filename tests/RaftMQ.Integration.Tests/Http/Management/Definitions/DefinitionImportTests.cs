@@ -7,8 +7,8 @@ using RaftMQ.Contracts;
 using RaftMQ.Http.Management.Definitions;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
