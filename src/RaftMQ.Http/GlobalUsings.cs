@@ -34,6 +34,7 @@ global using RaftMQ.Http.Connections;
 global using RaftMQ.Http.Course;
 global using RaftMQ.Http.Exchanges;
 global using RaftMQ.Http.Management;
+global using RaftMQ.Http.Management.Definitions;
 global using RaftMQ.Http.Management.Statistics;
 global using RaftMQ.Http.Messages;
 global using RaftMQ.Http.Metrics;

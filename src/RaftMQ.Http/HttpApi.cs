@@ -16,7 +16,7 @@ public static class HttpApi
 
     public static IServiceCollection AddHttpApi(this IServiceCollection services) => services
         .AddRoutingCore()
-        .ConfigureHttpJsonOptions(json => HttpJson.Configure(json.SerializerOptions))
+        .ConfigureHttpJsonOptions(json => RecordJson.Configure(json.SerializerOptions))
         .AddScoped(_ => new ApiRequest())
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Service)
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Session!)

@@ -33,20 +33,11 @@ public static class HttpLimits
     /// <summary>The maximum number of buffered bytes for each connection and direction.</summary>
     public const int MaxBufferBytes = 64 * 1024;
 
-    /// <summary>An export of definitions has up to four levels around a table, and must be accepted as an import.</summary>
-    public const int MaxJsonDepth = FieldJson.MaxLevels + 4;
-
     /// <summary>
     /// The maximum number of tokens (names, values and brackets) in the JSON of a request. Each token needs 12 bytes after
     /// parsing, and about three times as much during parsing.
     /// </summary>
     public const int MaxJsonTokens = 1_000_000;
-
-    /// <summary>
-    /// The maximum number of JSON tokens in an import of definitions. A cluster at its default limits exports about two million
-    /// tokens.
-    /// </summary>
-    public const int MaxDefinitionTokens = 3_000_000;
 
     /// <summary>
     /// The upper bound for the size of a request body, whatever the limits of the cluster. The bound is twice the size of the

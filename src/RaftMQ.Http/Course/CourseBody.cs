@@ -6,7 +6,7 @@ namespace RaftMQ.Http.Course;
 /// </summary>
 internal static class CourseBody
 {
-    private static readonly JsonReaderOptions Strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
+    private static readonly JsonReaderOptions Strict = new() { MaxDepth = BoundedJson.MaxDepth };
 
     /// <returns>The topic, which is not validated yet, and the message in UTF-8. Without a message, the array is empty.</returns>
     /// <exception cref="ProblemException">The body is not an object with these fields.</exception>

@@ -19,7 +19,7 @@ internal sealed class CourseDialect : ApiDialect
     {
         byte[] body = OfTheAssignment.Contains(problem.Reason) ? Failure : JsonSerializer.SerializeToUtf8Bytes(
             new CourseErrorResponse(false, new CourseError(problem.Reason.Token, problem.Text)),
-            HttpJson.TypeOf<CourseErrorResponse>());
+            RecordJson.TypeOf<CourseErrorResponse>());
         return new EncodedError(problem.Reason.Status, body, MediaType.Json);
     }
 }

@@ -62,7 +62,7 @@ internal static class BindingRoutes
     private static async Task PostAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
-        ManagementFields fields = await ManagementFields.ReadAsync(context);
+        ManagementFields fields = await ManagementBody.ReadAsync(context);
         string key = fields.Text("routing_key") ?? "";
         string target = context.RouteText("target");
         var bind = new Binding(host.Id, ExchangeRoutes.NameOf(context, "source"), Utf8Text.Of(target), Utf8Text.Of(key))

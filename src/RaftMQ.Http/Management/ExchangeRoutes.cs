@@ -65,7 +65,7 @@ internal static class ExchangeRoutes
     private static async Task PutAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
-        ManagementFields fields = await ManagementFields.ReadAsync(context);
+        ManagementFields fields = await ManagementBody.ReadAsync(context);
         bool isNew = await context.Session().Exchanges.DeclareAsync(
             host, NameOf(context), fields.Text("type") ?? "direct", fields.Table("arguments"),
             (fields.Flag("durable"), fields.Flag("auto_delete"), fields.Flag("internal")));

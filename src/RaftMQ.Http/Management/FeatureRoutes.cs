@@ -100,19 +100,19 @@ internal static class FeatureRoutes
     private static async Task<IEnumerable<Parameter>> ParametersAsync(HttpContext context)
     {
         IEnumerable<Parameter> limits = (await context.HostsAsync()).Where(host => host.Limits.Resources.Any()).Select(
-            host => new Parameter(LimitRoutes.Component, "limits", () => LimitRoutes.ParameterOf(host, $"{host.Name}")));
+            host => new Parameter(LimitJson.Component, "limits", () => LimitJson.ParameterOf(host, $"{host.Name}")));
         IEnumerable<(Policy Item, string Host)> policies =
             await context.ListByHostAsync(context.Session().Policies.ListAsync, policy => policy.VirtualHost);
         IEnumerable<Parameter> ofOperators = policies.Where(each => each.Item.IsOperator).Select(each => new Parameter(
-            PolicyRoutes.OperatorComponent, $"{each.Item.Name}", () => PolicyRoutes.ParameterOf(each.Item, each.Host)));
+            PolicyJson.OperatorComponent, $"{each.Item.Name}", () => PolicyJson.ParameterOf(each.Item, each.Host)));
         return limits.Concat(ofOperators)
             .Where(each => context.Request.RouteValues["component"] is not string wanted || each.Component == wanted);
     }
 
     private static ProblemException RefusalOf(string component) => component switch
     {
-        LimitRoutes.Component => Refused("limits cannot be changed as a parameter", "use /api/vhost-limits/VHOST/LIMIT"),
-        PolicyRoutes.OperatorComponent =>
+        LimitJson.Component => Refused("limits cannot be changed as a parameter", "use /api/vhost-limits/VHOST/LIMIT"),
+        PolicyJson.OperatorComponent =>
             Refused("an operator policy cannot be changed as a parameter", "use /api/operator-policies/VHOST/NAME"),
         "shovel" => Refused(
             "shovels are not supported", "move messages with raftmq migrate, or run the shovel on a RabbitMQ node"),

@@ -1,5 +1,3 @@
-using RaftMQ.Http.Management.Definitions;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>

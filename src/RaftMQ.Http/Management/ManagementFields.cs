@@ -5,31 +5,11 @@ namespace RaftMQ.Http.Management;
 /// strings.
 /// </summary>
 /// <param name="json">The object. An undefined element has no fields.</param>
-internal readonly struct ManagementFields(JsonElement json)
+public readonly struct ManagementFields(JsonElement json)
 {
     private const string Example = "{}";
 
     public JsonElement Json => json;
-
-    /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
-    public static async Task<ManagementFields> ReadAsync(HttpContext context)
-    {
-        HttpService service = context.Service();
-        using RequestBody body = await RequestReader.ReadAsync(context.Request, service.MaxJsonBytes);
-        if (body.Bytes.IsEmpty)
-        {
-            return default;
-        }
-
-        JsonElement parsed = await service.Bodies.ParseAsync(context.Request, body, Example, service.Bodies.MaxJsonTokens);
-        BoundedJson.RequireUnicode(body.Bytes, Example);
-
-        // Erlang and PHP write an empty object as an empty list.
-        return parsed.ValueKind is JsonValueKind.Object or JsonValueKind.Null
-            || (parsed.ValueKind == JsonValueKind.Array && parsed.GetArrayLength() == 0)
-            ? new ManagementFields(parsed)
-            : throw new ProblemException(Problem.Of(Reason.WrongType, "the body is not a JSON object", "send at least {}"));
-    }
 
     /// <summary>A string; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
@@ -105,7 +85,7 @@ internal readonly struct ManagementFields(JsonElement json)
     /// <exception cref="ProblemException">The field has another type, or the object has an unknown field.</exception>
     public T? NativeObject<T>(string name)
         where T : class =>
-        Find(name) is { } value ? JsonBody.Bind<T>(value, $"\"{name}\"", Example) : null;
+        Find(name) is { } value ? RecordBinder.Bind<T>(value, $"\"{name}\"", Example) : null;
 
     /// <summary>Whether a field exists, and is neither null, false nor empty.</summary>
     public bool HasContent(string name) => Find(name) is { } value && HasContent(value);

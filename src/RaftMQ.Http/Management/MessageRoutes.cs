@@ -13,7 +13,7 @@ internal static class MessageRoutes
     {
         VirtualHostInfo host = await context.HostAsync();
         Utf8Text exchange = ExchangeRoutes.NameOf(context);
-        ManagementFields fields = await ManagementFields.ReadAsync(context);
+        ManagementFields fields = await ManagementBody.ReadAsync(context);
         MessageProperties properties = MessagePropertiesJson.Read(fields.Object("properties"));
         byte[] payload = fields.Utf8("payload") ?? throw ManagementFields.Missing("payload");
         byte[] body = fields.Choice("payload_encoding", "string", "base64") == "base64" ? Decode(payload) : payload;
@@ -38,7 +38,7 @@ internal static class MessageRoutes
     private static async Task GetAsync(HttpContext context)
     {
         QueueName name = await context.QueueAsync();
-        ManagementFields fields = await ManagementFields.ReadAsync(context);
+        ManagementFields fields = await ManagementBody.ReadAsync(context);
 
         // Clients of RabbitMQ 3.6 send the flag requeue instead of an ackmode.
         string implied = fields.OptionalFlag("requeue") == false ? "ack_requeue_false" : "ack_requeue_true";

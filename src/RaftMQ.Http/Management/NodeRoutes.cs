@@ -69,7 +69,7 @@ internal static class NodeRoutes
     /// <summary>Accepts only the name that the cluster has, so that a tool can write back what it has read.</summary>
     private static async Task PutClusterNameAsync(HttpContext context)
     {
-        if ((await ManagementFields.ReadAsync(context)).Required("name") != ClusterName(context))
+        if ((await ManagementBody.ReadAsync(context)).Required("name") != ClusterName(context))
         {
             throw new ProblemException(Problem.Of(
                 Reason.BadValue, "the name of a cluster is its id, which cannot change",

@@ -5,7 +5,6 @@ internal static class PermissionRoutes
 {
     private const string OfOneUser = "/permissions/{vhost}/{user}";
     private const string TopicsOfOneUser = "/topic-permissions/{vhost}/{user}";
-    private const string Exchange = "exchange";
 
     public static void Map(IEndpointRouteBuilder routes)
     {
@@ -32,55 +31,6 @@ internal static class PermissionRoutes
         routes.MapPreview(HttpMethods.Put, TopicsOfOneUser, PutTopicAsync).Requires(Requirement.Admin);
         routes.MapPreview(HttpMethods.Delete, TopicsOfOneUser + "/{exchange}", DeleteTopicsAsync).Requires(Requirement.Admin);
     }
-
-    /// <summary>Reads and validates a permission of a request or a definitions file. Changes nothing.</summary>
-    /// <exception cref="ProblemException">A pattern is missing or not valid.</exception>
-    public static Permission Read(string user, uint virtualHost, ManagementFields fields)
-    {
-        var permission = new Permission(
-            user, virtualHost, fields.Required("configure"), fields.Required("write"), fields.Required("read"));
-        UserRules.RequirePatterns(permission);
-        return permission;
-    }
-
-    /// <summary>Reads and validates a topic permission of a request or a definitions file. Changes nothing.</summary>
-    /// <param name="exchange">The exchange, if the path of the request names it.</param>
-    /// <exception cref="ProblemException">A field is missing or not valid.</exception>
-    public static TopicPermission ReadTopic(string user, uint virtualHost, ManagementFields fields, string? exchange = null)
-    {
-        var permission = new TopicPermission(
-            user, virtualHost, exchange ?? fields.Required(Exchange), fields.Required("write"), fields.Required("read"));
-        UserRules.RequirePatterns(permission);
-        return permission;
-    }
-
-    /// <summary>
-    /// The permissions for a definitions file. An administrator of <c>/v1</c> needs none here, but needs them in RabbitMQ, and so
-    /// gets all permissions in each virtual host.
-    /// </summary>
-    public static IEnumerable<Permission> ToExport(Accounts accounts, IEnumerable<uint> hosts) => accounts.Permissions.Concat(
-        from user in accounts.Users.Where(UserRules.NeedsNoPermissions)
-        from host in hosts
-        where accounts.FindPermission(user.Name, host) is null
-        select UserRules.Everything(user.Name, host));
-
-    public static JsonObject Describe(Permission permission, string hostName) => new()
-    {
-        ["user"] = permission.User,
-        ["vhost"] = hostName,
-        ["configure"] = permission.Configure,
-        ["write"] = permission.Write,
-        ["read"] = permission.Read,
-    };
-
-    public static JsonObject Describe(TopicPermission permission) => new()
-    {
-        ["user"] = permission.User,
-        ["vhost"] = permission.VirtualHostName,
-        [Exchange] = permission.Exchange,
-        ["write"] = permission.Write,
-        ["read"] = permission.Read,
-    };
 
     private static Task SendAsync(HttpContext context, IEnumerable<JsonObject> permissions) =>
         ManagementResponse.SendAsync(context, permissions, each => (string)each["user"]!, each => each);
@@ -109,17 +59,17 @@ internal static class PermissionRoutes
             .Select(host => UserRules.Everything(User.Guest, host));
         return accounts.Permissions.Concat(ofGuest)
             .Where(each => hosts.ContainsKey(each.VirtualHost) && each.User == (user ?? each.User))
-            .Select(each => Describe(each, hosts[each.VirtualHost]));
+            .Select(each => PermissionJson.Describe(each, hosts[each.VirtualHost]));
     }
 
     private static async Task<IEnumerable<JsonObject>> FindTopicsAsync(HttpContext context)
     {
         (Accounts accounts, string? user, Dictionary<uint, string> hosts) = await SelectAsync(context);
-        string? exchange = InPath(context, Exchange);
+        string? exchange = InPath(context, PermissionJson.Exchange);
         return accounts.TopicPermissions
             .Where(each => hosts.ContainsKey(each.VirtualHost) && each.User == (user ?? each.User))
             .Where(each => each.Exchange == (exchange ?? each.Exchange))
-            .Select(Describe);
+            .Select(PermissionJson.Describe);
     }
 
     private static async Task<JsonObject[]> RequireTopicsAsync(HttpContext context) =>
@@ -128,7 +78,7 @@ internal static class PermissionRoutes
     private static async Task PutAsync(HttpContext context)
     {
         (uint host, string user) = ((await context.HostAsync()).Id, RoutePaths.UserName(context.RouteText("user")));
-        Permission permission = Read(user, host, await ManagementFields.ReadAsync(context));
+        Permission permission = PermissionJson.Read(user, host, await ManagementBody.ReadAsync(context));
         ManagementResponse.Done(context, isNew: await context.Session().Users.SetPermissionAsync(permission));
     }
 
@@ -142,8 +92,8 @@ internal static class PermissionRoutes
     private static async Task PutTopicAsync(HttpContext context)
     {
         (uint host, string user) = ((await context.HostAsync()).Id, RoutePaths.UserName(context.RouteText("user")));
-        ManagementFields fields = await ManagementFields.ReadAsync(context);
-        TopicPermission permission = ReadTopic(user, host, fields, InPath(context, Exchange));
+        ManagementFields fields = await ManagementBody.ReadAsync(context);
+        TopicPermission permission = PermissionJson.ReadTopic(user, host, fields, InPath(context, PermissionJson.Exchange));
         ManagementResponse.Done(context, isNew: await context.Session().Users.SetTopicPermissionAsync(permission));
     }
 
@@ -151,7 +101,7 @@ internal static class PermissionRoutes
     {
         await RequireTopicsAsync(context);
         await context.Session().Users.DeleteTopicPermissionAsync(
-            context.RouteText("user"), (await context.HostAsync()).Id, InPath(context, Exchange));
+            context.RouteText("user"), (await context.HostAsync()).Id, InPath(context, PermissionJson.Exchange));
         ManagementResponse.Done(context);
     }
 }

@@ -6,9 +6,6 @@ internal static class QueueJson
     /// <summary>The name of the default exchange in paths.</summary>
     public const string DefaultExchange = "amq.default";
 
-    /// <summary>The field that holds the overrides of a queue, in the format of <c>/v1</c>.</summary>
-    public const string Overrides = "raftmq_overrides";
-
     public static JsonObject Of(QueueInfo queue, string host, string node)
     {
         var json = new JsonObject
@@ -29,7 +26,7 @@ internal static class QueueJson
         };
         if (!queue.Layers.Overrides.IsEmpty)
         {
-            json[Overrides] = new JsonObject(SettingValues.Of(queue.Layers.Overrides));
+            json[DefinitionJson.Overrides] = new JsonObject(SettingValues.Of(queue.Layers.Overrides));
         }
 
         return json;

@@ -60,7 +60,7 @@ internal static class QueueRoutes
             throw new ProblemException(Problem.Of(Reason.BadValue, reserved));
         }
 
-        ManagementFields fields = await ManagementFields.ReadAsync(context);
+        ManagementFields fields = await ManagementBody.ReadAsync(context);
         ManagementResponse.Done(context, isNew: await context.Session().Queues.DeclareAsync(
             host, Utf8Text.Of(name), fields.Table("arguments"), fields.Flag("durable"), fields.Flag("auto_delete")));
         if (await context.Session().Queues.FindAsync(QueueName.Of(name, host.Id)) is { } queue

@@ -58,7 +58,7 @@ internal static class ExportWriter
         {
             TooLarge = page.TooLarge > 0 ? page.TooLarge : null,
         };
-        JsonElement fields = JsonSerializer.SerializeToElement(response, HttpJson.TypeOf<ExportResponse>());
+        JsonElement fields = JsonSerializer.SerializeToElement(response, RecordJson.TypeOf<ExportResponse>());
         foreach (JsonProperty field in fields.EnumerateObject().Where(field => !field.NameEquals(ListName)))
         {
             field.WriteTo(json);

@@ -76,7 +76,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             { Body: { } body } => body.Bytes,
             { BodyBase64: { } base64 } => Decode(base64),
             { CancelKey: not null } => [],
-            _ => throw JsonBody.Missing("body", example),
+            _ => throw RecordBinder.Missing("body", example),
         };
         if (message is { Body.IsJson: true, ContentType: null })
         {
@@ -170,7 +170,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             return "headers";
         }
 
-        foreach (JsonPropertyInfo field in HttpJson.TypeOf<MessageRequest>().Properties)
+        foreach (JsonPropertyInfo field in RecordJson.TypeOf<MessageRequest>().Properties)
         {
             bool isAllowed = field.Name is "cancelKey" or "body" or "bodyBase64" or "headers"
                 || (isExchange && field.Name is "messageId" or "correlationId" or "timestamp");

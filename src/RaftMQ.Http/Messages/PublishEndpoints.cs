@@ -83,7 +83,7 @@ internal static class PublishEndpoints
             return [messages.FromJson(request)];
         }
 
-        foreach (JsonPropertyInfo field in HttpJson.TypeOf<T>().Properties)
+        foreach (JsonPropertyInfo field in RecordJson.TypeOf<T>().Properties)
         {
             if (field.Name != "messages" && field.Get!(request) is not null)
             {

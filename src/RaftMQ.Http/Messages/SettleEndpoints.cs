@@ -46,7 +46,7 @@ internal static class SettleEndpoints
     {
         if (body.Value is { Settle: null, Publish: null })
         {
-            throw JsonBody.Missing("publish", JsonBody.ExampleOf<TransactionRequest>());
+            throw RecordBinder.Missing("publish", JsonBody.ExampleOf<TransactionRequest>());
         }
 
         (uint host, ReceiptSigner signer) = (session.VirtualHost.Id, await session.Messages.GetReceiptSignerAsync());
@@ -96,7 +96,7 @@ internal static class SettleEndpoints
         HttpRequest http, BrokerSession session, TransactionPublishRequest message, IdempotencyKey key)
     {
         string example = JsonBody.ExampleOf<TransactionRequest>();
-        string name = message.Exchange ?? message.Queue ?? throw JsonBody.Missing("queue", example);
+        string name = message.Exchange ?? message.Queue ?? throw RecordBinder.Missing("queue", example);
         string field = message.Exchange is null ? "queue" : "exchange";
         string? conflicting = message switch
         {

@@ -77,7 +77,7 @@ internal sealed class SchemaTransformer : IOpenApiSchemaTransformer
         }
 
         // Remove null from the schema of an optional field: the JSON omits the field instead of sending null.
-        if (property.ShouldSerialize is not null && !HttpJson.IsRequired(property)
+        if (property.ShouldSerialize is not null && !RecordJson.IsRequired(property)
             && !attributes.OfType<AcceptsNullAttribute>().Any())
         {
             schema.Type &= ~JsonSchemaType.Null;

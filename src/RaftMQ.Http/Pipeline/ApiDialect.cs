@@ -51,6 +51,6 @@ internal sealed class NativeDialect : ApiDialect
         new(Reason.NotFound, target) { Advice = "GET /v1/openapi.json describes all paths" };
 
     public override EncodedError Encode(Problem problem) => new(
-        problem.Reason.Status, JsonSerializer.SerializeToUtf8Bytes(problem.ToResponse(), HttpJson.TypeOf<ProblemResponse>()),
+        problem.Reason.Status, JsonSerializer.SerializeToUtf8Bytes(problem.ToResponse(), RecordJson.TypeOf<ProblemResponse>()),
         ProblemWriter.ProblemJson);
 }

@@ -1,7 +1,7 @@
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Writes headers, which AMQP clients may nest, as JSON.</summary>
-internal static class FieldJson
+public static class FieldJson
 {
     /// <summary>The maximum nesting depth. Values that are nested deeper become null.</summary>
     public const int MaxLevels = 16;

@@ -24,7 +24,7 @@ internal static class JsonResponse
     /// Writes a small record with one write to the socket. A typed result would be chunked, and need more writes.
     /// </summary>
     public static void WriteRecord<T>(HttpResponse response, int status, T value) =>
-        Write(response, status, JsonSerializer.SerializeToUtf8Bytes(value, HttpJson.TypeOf<T>()));
+        Write(response, status, JsonSerializer.SerializeToUtf8Bytes(value, RecordJson.TypeOf<T>()));
 
     /// <summary>Sets the status and the headers of a response whose body follows.</summary>
     public static void Begin(HttpResponse response, int status, int? length, string mediaType = MediaType.Json)
@@ -70,7 +70,7 @@ internal static class JsonResponse
     public static Task SendRecordAsync<T>(HttpContext context, int status, T value, string mediaType = MediaType.Json)
     {
         Begin(context.Response, status, length: null, mediaType);
-        return JsonSerializer.SerializeAsync(context.Response.BodyWriter, value, HttpJson.TypeOf<T>(), context.RequestAborted);
+        return JsonSerializer.SerializeAsync(context.Response.BodyWriter, value, RecordJson.TypeOf<T>(), context.RequestAborted);
     }
 
     /// <summary>Sends bytes as fast as the client reads.</summary>

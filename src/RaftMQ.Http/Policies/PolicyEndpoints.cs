@@ -29,7 +29,7 @@ internal static class PolicyEndpoints
         SetPolicyRequest request = body.Value;
         var head = new Policy(
             session.VirtualHost.Id, Utf8Text.Of(RoutePaths.NewName(policy)), Utf8Text.Of(request.Pattern), request.Priority,
-            PolicyRoutes.ScopeOf(request.ApplyTo ?? "queues"));
+            PolicyJson.ScopeOf(request.ApplyTo ?? "queues"));
         DiagnosisSession.RequireWarningsOfQueues(request.MuteWarnings);
         Policy? defined = head.Define(SettingValues.ToChanges(request.Settings), out string? error, request.MuteWarnings);
         if (defined is null or { Targets: Targets.None })
@@ -65,7 +65,7 @@ internal static class PolicyEndpoints
     {
         Policy = $"{policy.Name}",
         Pattern = $"{policy.Pattern}",
-        ApplyTo = PolicyRoutes.NameOf(policy.Scope),
+        ApplyTo = PolicyJson.NameOf(policy.Scope),
         QueueTypes = TypesOf(policy),
         Definition = JsonElement.Parse(FieldJson.ToNode(policy.Definition).ToJsonString()),
         Priority = policy.Priority,

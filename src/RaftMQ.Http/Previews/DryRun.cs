@@ -80,5 +80,5 @@ internal static class DryRun
     }
 
     private static JsonHttpResult<PreviewResponse> ResultOf(PreviewResponse preview) =>
-        TypedResults.Json(preview, HttpJson.TypeOf<PreviewResponse>(), PreviewResponse.MediaType, StatusCodes.Status200OK);
+        TypedResults.Json(preview, RecordJson.TypeOf<PreviewResponse>(), PreviewResponse.MediaType, StatusCodes.Status200OK);
 }

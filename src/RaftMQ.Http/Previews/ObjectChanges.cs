@@ -95,7 +95,7 @@ internal sealed class ObjectChanges(Effects effects, BrokerSession session)
 
     private static Values ValuesOf(Policy policy) =>
     [
-        ("pattern", $"{policy.Pattern}"), ("applyTo", PolicyRoutes.NameOf(policy.Scope)), ("priority", $"{policy.Priority}"),
+        ("pattern", $"{policy.Pattern}"), ("applyTo", PolicyJson.NameOf(policy.Scope)), ("priority", $"{policy.Priority}"),
         ("definition", FieldJson.ToNode(policy.Definition).ToJsonString()),
     ];
 

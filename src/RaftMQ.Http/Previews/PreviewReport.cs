@@ -3,7 +3,7 @@ using RaftMQ.Broker.Previews;
 namespace RaftMQ.Http.Previews;
 
 /// <summary>Turns a preview into its response. What the client may not see is in neither the list nor the totals.</summary>
-internal static class PreviewReport
+public static class PreviewReport
 {
     public static PreviewResponse Of(Preview preview, BrokerSession session)
     {

@@ -4,7 +4,7 @@ namespace RaftMQ.Http.Queues;
 /// The settings of a queue in JSON. Each row of <see cref="SettingTable"/> is one field, except the dead-letter target, which has
 /// three fields.
 /// </summary>
-internal static class SettingValues
+public static class SettingValues
 {
     private const string Type = "type";
     private const string Stream = "stream";

@@ -50,7 +50,7 @@ internal static class OverviewEndpoints
     }
 
     private static void WriteData(SseItem<object> item, IBufferWriter<byte> output) =>
-        output.Write(JsonSerializer.SerializeToUtf8Bytes(item.Data, HttpJson.Options.GetTypeInfo(item.Data.GetType())));
+        output.Write(JsonSerializer.SerializeToUtf8Bytes(item.Data, RecordJson.Options.GetTypeInfo(item.Data.GetType())));
 }
 
 /// <summary>The data of each server-sent event, by the name of the event. The stream never contains this object.</summary>

@@ -13,7 +13,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
     private static readonly string[] UserFields =
     [
         "name", "password", "password_hash", "hashing_algorithm", "tags", "administrator", "limits", "permissions",
-        "raftmq_password_hash", UserRoutes.IsNative,
+        "raftmq_password_hash", UserJson.IsNative,
     ];
 
     private readonly Accounts _accounts = plan.State.Accounts;
@@ -33,7 +33,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
         plan.ForEach("users", "user", UserFields, (item, fields) => ReadUser(item, fields, users), isInHost: false);
         RequireAdminLeft();
         plan.ForEach(
-            "permissions", "permission", ["user", "configure", "write", "read", DefinitionExport.Implied],
+            "permissions", "permission", ["user", "configure", "write", "read", DefinitionJson.Implied],
             (item, fields) => ReadPermission(item, fields, permissions), fields => fields.Required("user"));
         plan.ForEach(
             "topic_permissions", "topic permission", ["user", "exchange", "write", "read"],
@@ -55,7 +55,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
     {
         _inFile.Add(item.Name);
         User? former = _accounts.FindUser(item.Name);
-        UserChanges changes = UserRoutes.Read(item.Name, fields, warning => plan.Notes.Warn(item, warning), rabbitVersion);
+        UserChanges changes = UserJson.Read(item.Name, fields, warning => plan.Notes.Warn(item, warning), rabbitVersion);
         if (former is not null && plan.Changes?.HasSamePassword == true)
         {
             changes = changes with { Password = null, PasswordHash = null };
@@ -86,7 +86,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
         bool isDemoted = changes.Role < UserRole.Admin && (former?.Role == UserRole.Admin || IsBuiltInGuest(item.Name));
 
         // A login waits for all strong hashes that were requested before it, so the import requests one at a time.
-        bool mayHash = changes.Password is not null || (former is not null && UserRoutes.HasOwnHash(former));
+        bool mayHash = changes.Password is not null || (former is not null && UserJson.HasOwnHash(former));
 
         // The guest comes after the other users, because the image opens a guest that is the first user of its cluster.
         bool isGuest = item.Name == User.Guest;
@@ -105,10 +105,10 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
     private void ReadPermission(ImportItem item, ManagementFields fields, int existing)
     {
         PlannedHost host = plan.HostOf(item);
-        Permission permission = PermissionRoutes.Read(UserOf(fields), host.Id, fields);
+        Permission permission = PermissionJson.Read(UserOf(fields), host.Id, fields);
 
         // Stored, the permission would outlast the role admin.
-        if (fields.Flag(DefinitionExport.Implied) && _needNoPermissions.Contains(permission.User))
+        if (fields.Flag(DefinitionJson.Implied) && _needNoPermissions.Contains(permission.User))
         {
             bool isStored = _accounts.FindPermission(permission.User, host.Id) is not null;
             plan.Set(new ImportStep(
@@ -132,7 +132,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
     private void ReadTopicPermission(ImportItem item, ManagementFields fields, int existing)
     {
         PlannedHost host = plan.HostOf(item);
-        TopicPermission topic = PermissionRoutes.ReadTopic(UserOf(fields), host.Id, fields);
+        TopicPermission topic = PermissionJson.ReadTopic(UserOf(fields), host.Id, fields);
         var step = new ImportStep(
             ImportStage.TopicPermissions, item,
             session => session.Users.SetTopicPermissionAsync(topic with { VirtualHost = host.Id }),

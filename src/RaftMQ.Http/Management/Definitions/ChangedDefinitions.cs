@@ -187,7 +187,7 @@ public sealed class ChangedDefinitions(StartImport mode, IReadOnlySet<ulong> kno
 
     /// <summary>Alone, such a permission would be stored, and outlast the role of its administrator.</summary>
     private bool IsImpliedByUnchangedUser(ManagementFields fields) =>
-        mode != StartImport.All && fields.Flag(DefinitionExport.Implied)
+        mode != StartImport.All && fields.Flag(DefinitionJson.Implied)
         && !_ofThisFile.Contains(new ImportItem(User, fields.Required("user")));
 
     /// <summary>

@@ -6,30 +6,6 @@ namespace RaftMQ.Http.Management.Definitions;
 /// </summary>
 internal sealed class DefinitionExport(HttpContext context, DefinitionSet definitions, bool isWhole)
 {
-    /// <summary>The flag of a queue that has the presets.</summary>
-    public const string Presets = "raftmq_presets";
-
-    /// <summary>The field that holds all keys of a policy, if RabbitMQ would refuse some of them.</summary>
-    public const string OwnDefinition = "raftmq_definition";
-
-    /// <summary>The list of the policies that have no key of RabbitMQ.</summary>
-    public const string OwnPolicies = "raftmq_policies";
-
-    /// <summary>The field that marks an operator policy in <see cref="OwnPolicies"/>.</summary>
-    public const string OperatorField = "operator";
-
-    /// <summary>Marks a file whose items are complete: the import removes the limits and overrides that they lack.</summary>
-    public const string Exact = "raftmq_exact";
-
-    /// <summary>The flag of a permission that only RabbitMQ needs; see <see cref="PermissionRoutes.ToExport"/>.</summary>
-    public const string Implied = "raftmq_implied";
-
-    /// <summary>All arguments as a table of AMQP in Base64, if they are nested too deeply for JSON.</summary>
-    public const string DeepArguments = "raftmq_arguments";
-
-    public const string FormatField = "rabbitmq_definition_format";
-    public const string SingleHostFormat = "single_virtual_host";
-
     private static readonly string[] KeysThatRabbitMqRefuses =
     [
         .. SettingTable.Rows.SelectMany(row => row.Keys).Concat(SettingTable.KeysWithoutEffect.Add(SettingTable.MuteWarnings))
@@ -41,7 +17,7 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
     [
         "name", "vhost", "type", "durable", "auto_delete", "internal", "arguments", "source", "destination", "destination_type",
         "routing_key",
-        QueueJson.Overrides,
+        DefinitionJson.Overrides,
     ];
 
     private readonly Dictionary<uint, string> _hosts =
@@ -50,7 +26,7 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
     /// <param name="accounts">Null for the export of a single virtual host, which has no users.</param>
     public async Task WriteAsync(Accounts? accounts, string version)
     {
-        foreach (string[] names in accounts?.Users.Where(UserRoutes.HasOwnHash).Select(user => user.Name).Chunk(10) ?? [])
+        foreach (string[] names in accounts?.Users.Where(UserJson.HasOwnHash).Select(user => user.Name).Chunk(10) ?? [])
         {
             ManagementResponse.Warn(context,
                 "these users will have no password in RabbitMQ, which cannot read their password hashes: "
@@ -63,13 +39,13 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
         writer.WriteString("rabbitmq_version", NodeRoutes.RabbitMqVersion);
         writer.WriteString("product_name", "RaftMQ");
         writer.WriteString("product_version", version);
-        writer.WriteString(FormatField, isWhole ? "cluster" : SingleHostFormat);
-        writer.WriteBoolean(Exact, true);
+        writer.WriteString(DefinitionJson.FormatField, isWhole ? "cluster" : DefinitionJson.SingleHostFormat);
+        writer.WriteBoolean(DefinitionJson.Exact, true);
         if (!isWhole && definitions.VirtualHosts is [var only])
         {
             writer.WriteString("original_vhost_name", $"{only.Name}");
             writer.WritePropertyName("metadata");
-            VirtualHostRoutes.Describe(only, context.Session())["metadata"]!.WriteTo(writer);
+            VirtualHostJson.Describe(only, context.Session())["metadata"]!.WriteTo(writer);
         }
 
         foreach ((string name, IEnumerable<JsonObject> items) in ListsOf(accounts).Concat(ListsOfHosts()))
@@ -81,37 +57,16 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
         writer.WriteEndObject();
     }
 
-    public static JsonNode? Importable(JsonNode? value) => value switch
-    {
-        JsonObject fields => new JsonObject(
-            fields.Select(field => KeyValuePair.Create(Importable(field.Key), Importable(field.Value)))
-                .DistinctBy(field => field.Key)),
-        JsonArray items => new JsonArray([.. items.Select(Importable)]),
-        _ when value?.GetValueKind() == JsonValueKind.String => Importable(value.GetValue<string>()),
-        _ => value?.DeepClone(),
-    };
-
     private static JsonObject DefinitionOf(JsonObject described, FieldTable arguments)
     {
         var definition = new JsonObject(described.Where(field => DefinitionFields.Contains(field.Key))
-            .Select(field => KeyValuePair.Create(field.Key, Importable(field.Value))));
+            .Select(field => KeyValuePair.Create(field.Key, DefinitionJson.Importable(field.Value))));
         if (FieldJson.IsTooDeep(arguments))
         {
-            definition[DeepArguments] = Convert.ToBase64String(arguments.Encoded.Span);
+            definition[DefinitionJson.DeepArguments] = Convert.ToBase64String(arguments.Encoded.Span);
         }
 
         return definition;
-    }
-
-    /// <summary>
-    /// AMQP allows any bytes in a name or a key, and JSON does not. An invalid byte becomes a character of three bytes, so a key
-    /// could outgrow its 255 bytes. One client could then make the export of a whole cluster useless.
-    /// </summary>
-    private static string Importable(string text)
-    {
-        string shorter = text.Replace('\uFFFD', '?');
-        bool hasOutgrown = Encoding.UTF8.GetByteCount(text) > byte.MaxValue;
-        return hasOutgrown && Encoding.UTF8.GetByteCount(shorter) <= byte.MaxValue ? shorter : text;
     }
 
     private static bool HasKeyOfRabbitMq(Policy policy) =>
@@ -128,17 +83,17 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
     {
         JsonObject keys = KeysOfRabbitMq(policy);
         bool isParameter = policy.IsOperator && keys.Count > 0;
-        JsonObject described = isParameter ? PolicyRoutes.ParameterOf(policy, host) : PolicyRoutes.Describe(policy, host);
+        JsonObject described = isParameter ? PolicyJson.ParameterOf(policy, host) : PolicyJson.Describe(policy, host);
         JsonNode owner = isParameter ? described["value"]! : described;
         if (keys.Count > 0 && keys.Count < owner["definition"]!.AsObject().Count)
         {
-            described[OwnDefinition] = FieldJson.ToNode(policy.Definition);
+            described[DefinitionJson.OwnDefinition] = FieldJson.ToNode(policy.Definition);
             owner["definition"] = keys;
         }
 
         if (policy.IsOperator && !isParameter)
         {
-            described[OperatorField] = true;
+            described[DefinitionJson.OperatorField] = true;
         }
 
         return described;
@@ -146,10 +101,10 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
 
     private static JsonObject DescribePermission(Permission permission, string host, Accounts accounts)
     {
-        JsonObject described = PermissionRoutes.Describe(permission, host);
+        JsonObject described = PermissionJson.Describe(permission, host);
         if (accounts.FindPermission(permission.User, permission.VirtualHost) is null)
         {
-            described[Implied] = true;
+            described[DefinitionJson.Implied] = true;
         }
 
         return described;
@@ -161,7 +116,7 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
         described.Remove("type");
         if (queue.Declaration.HasPresets)
         {
-            described[Presets] = true;
+            described[DefinitionJson.Presets] = true;
         }
 
         return described;
@@ -169,13 +124,13 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
 
     private IEnumerable<(string, IEnumerable<JsonObject>)> ListsOf(Accounts? accounts) => accounts is null ? [] :
     [
-        ("users", accounts.Users.Select(UserRoutes.Export)),
-        ("vhosts", definitions.VirtualHosts.Select(host => VirtualHostRoutes.Describe(host, context.Session()))),
+        ("users", accounts.Users.Select(UserJson.Export)),
+        ("vhosts", definitions.VirtualHosts.Select(host => VirtualHostJson.Describe(host, context.Session()))),
         ("permissions",
-            Describe(PermissionRoutes.ToExport(accounts, _hosts.Keys), each => each.VirtualHost,
+            Describe(PermissionJson.ToExport(accounts, _hosts.Keys), each => each.VirtualHost,
             (each, host) => DescribePermission(each, host, accounts))),
         ("topic_permissions",
-            Describe(accounts.TopicPermissions, each => each.VirtualHost, (each, _) => PermissionRoutes.Describe(each))),
+            Describe(accounts.TopicPermissions, each => each.VirtualHost, (each, _) => PermissionJson.Describe(each))),
         ("global_parameters", []),
     ];
 
@@ -187,13 +142,13 @@ internal sealed class DefinitionExport(HttpContext context, DefinitionSet defini
             definitions.Queues.ToLookup(queue => queue is { Owner: 0, Role: QueueRole.Ordinary });
         HashSet<QueueName> omitted = [.. isDefinition[false].Select(queue => queue.Name)];
         ILookup<string, Policy> policies = definitions.Policies.ToLookup(policy =>
-            !HasKeyOfRabbitMq(policy) ? OwnPolicies : policy.IsOperator ? "parameters" : "policies");
+            !HasKeyOfRabbitMq(policy) ? DefinitionJson.OwnPolicies : policy.IsOperator ? "parameters" : "policies");
         IEnumerable<VirtualHostInfo> limited = definitions.VirtualHosts.Where(host => host.Limits.Resources.Any());
         return
         [
-            ("parameters", Describe(limited, host => host.Id, LimitRoutes.ParameterOf).Concat(Policies("parameters"))),
+            ("parameters", Describe(limited, host => host.Id, LimitJson.ParameterOf).Concat(Policies("parameters"))),
             ("policies", Policies("policies")),
-            (OwnPolicies, Policies(OwnPolicies)),
+            (DefinitionJson.OwnPolicies, Policies(DefinitionJson.OwnPolicies)),
             ("queues", Describe(isDefinition[true], each => each.Name.VirtualHost, DescribeQueue)),
             ("exchanges", Describe(
                 definitions.Exchanges.Where(each => !each.Name.Bytes.Span.StartsWith("amq."u8)),

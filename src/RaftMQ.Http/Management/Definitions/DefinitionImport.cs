@@ -7,8 +7,14 @@ namespace RaftMQ.Http.Management.Definitions;
 /// </summary>
 public static class DefinitionImport
 {
+    /// <summary>
+    /// The maximum number of JSON tokens in an import of definitions. A cluster at its default limits exports about two million
+    /// tokens.
+    /// </summary>
+    public const int MaxTokens = 3_000_000;
+
     /// <summary>The end of the sentence "send …" in the error for a file that is not JSON.</summary>
-    internal const string Example = "a definitions file, which is one JSON object";
+    public const string Example = "a definitions file, which is one JSON object";
 
     /// <summary>The maximum number of requests that an import executes concurrently.</summary>
     private const int AtOnce = 100;
@@ -26,7 +32,7 @@ public static class DefinitionImport
         JsonElement json;
         try
         {
-            BoundedJson.CountTokens(document.Span, Example, HttpLimits.MaxDefinitionTokens);
+            BoundedJson.CountTokens(document.Span, Example, MaxTokens);
             json = BoundedJson.Parse(document.Span, Example);
             BoundedJson.RequireUnicode(document.Span, Example);
         }
@@ -40,7 +46,7 @@ public static class DefinitionImport
 
     /// <inheritdoc cref="RunAsync(BrokerSession, ReadOnlyMemory{byte}, ImportOptions, ChangedDefinitions?)"/>
     /// <param name="virtualHost">The existing virtual host that gets all items; null for a file of a whole cluster.</param>
-    internal static async Task<ImportReport> RunAsync(
+    public static async Task<ImportReport> RunAsync(
         BrokerSession session, JsonElement document, ImportOptions options, string? virtualHost,
         ChangedDefinitions? changes = null)
     {

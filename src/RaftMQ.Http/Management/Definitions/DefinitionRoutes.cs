@@ -129,7 +129,7 @@ internal static class DefinitionRoutes
     private static async Task<JsonElement> ParseAsync(HttpRequest request, RequestBody body, Range part)
     {
         JsonElement document = await request.HttpContext.Service().Bodies
-            .ParseAsync(request, body, DefinitionImport.Example, HttpLimits.MaxDefinitionTokens, part);
+            .ParseAsync(request, body, DefinitionImport.Example, DefinitionImport.MaxTokens, part);
         BoundedJson.RequireUnicode(body.Bytes[part], DefinitionImport.Example);
         return document;
     }

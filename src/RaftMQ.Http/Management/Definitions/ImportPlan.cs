@@ -12,8 +12,8 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     /// <summary>The top-level fields that say where a file comes from.</summary>
     private static readonly string[] Origin =
     [
-        "rabbit_version", "rabbitmq_version", "product_name", "product_version", DefinitionExport.FormatField, "explanation",
-        "original_cluster_name", "original_vhost_name", DefinitionExport.Exact,
+        "rabbit_version", "rabbitmq_version", "product_name", "product_version", DefinitionJson.FormatField, "explanation",
+        "original_cluster_name", "original_vhost_name", DefinitionJson.Exact,
     ];
 
     /// <summary>
@@ -59,7 +59,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     /// <summary>Chooses the items at the start of a node; null for all items.</summary>
     public ChangedDefinitions? Changes { get; init; }
 
-    /// <summary>See <see cref="DefinitionExport.Exact"/>.</summary>
+    /// <summary>See <see cref="DefinitionJson.Exact"/>.</summary>
     public bool IsExact { get; private set; }
 
     /// <summary>The virtual hosts that the file describes.</summary>
@@ -76,8 +76,9 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     public void Read(string? virtualHost)
     {
         _only = virtualHost is null ? null
-            : _hosts.GetValueOrDefault(virtualHost) ?? throw ManagementPaths.NotFound($"no vhost '{virtualHost}'");
-        Check(ImportItem.File, () => IsExact = file.Flag(DefinitionExport.Exact));
+            : _hosts.GetValueOrDefault(virtualHost)
+                ?? throw new ProblemException(Problem.Of(Reason.NotFound, $"no vhost '{virtualHost}'"));
+        Check(ImportItem.File, () => IsExact = file.Flag(DefinitionJson.Exact));
         Check(ImportItem.File, ReadHosts);
         new PolicyReader(this).Read();
         new TopologyReader(this).Read();
@@ -259,13 +260,13 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     private void OnUnchanged(ImportItem item, ManagementFields fields)
     {
         // An older release has ignored the protection.
-        if (item.Kind == "vhost" && Changes!.IsUpgrade && VirtualHostRoutes.AsksForProtection(fields))
+        if (item.Kind == "vhost" && Changes!.IsUpgrade && VirtualHostJson.AsksForProtection(fields))
         {
             Changes.HostsToProtect.Add(item.Name);
         }
 
         // The file still has these limits, so a changed virtual host must not remove them.
-        if (item.Kind == "parameter" && LimitRoutes.IsParameter(fields) && _hosts.TryGetValue(item.Host!, out PlannedHost? host))
+        if (item.Kind == "parameter" && LimitJson.IsParameter(fields) && _hosts.TryGetValue(item.Host!, out PlannedHost? host))
         {
             host.HasLimitsParameter = true;
         }
@@ -276,7 +277,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
         if (_only is null)
         {
             ForEach("vhosts", "vhost", HostFields, ReadHost, isInHost: false);
-            if (file.Text(DefinitionExport.FormatField) == DefinitionExport.SingleHostFormat)
+            if (file.Text(DefinitionJson.FormatField) == DefinitionJson.SingleHostFormat)
             {
                 throw Invalid("the file is the export of a single vhost", "name the vhost to import it into");
             }
@@ -301,7 +302,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
         HostsOfFile.Add(host);
         host.HasLimitsField = fields.HasContent("limits");
         ManagementFields metadata = fields.Object("metadata");
-        VirtualHostChanges changes = VirtualHostRoutes.Read(item.Name, fields, warning => Notes.Warn(item, warning));
+        VirtualHostChanges changes = VirtualHostJson.Read(item.Name, fields, warning => Notes.Warn(item, warning));
         CheckOtherFields(item, metadata, HostFields);
         host.DefaultQueueType = changes.DefaultQueueType ?? host.DefaultQueueType;
         if (isNew)

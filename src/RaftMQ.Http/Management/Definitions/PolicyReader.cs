@@ -8,10 +8,10 @@ internal sealed class PolicyReader(ImportPlan plan)
         ["federation-upstream", "federation-upstream-set", "federation-upstream-pattern", "shards-per-node", "routing-key"];
 
     private static readonly string[] PolicyFields =
-        ["name", "pattern", "apply-to", "definition", "priority", DefinitionExport.OwnDefinition, DefinitionExport.OperatorField];
+        ["name", "pattern", "apply-to", "definition", "priority", DefinitionJson.OwnDefinition, DefinitionJson.OperatorField];
 
     private static readonly string[] ParameterFields =
-        ["name", "component", "value", LimitRoutes.OwnValue, DefinitionExport.OwnDefinition];
+        ["name", "component", "value", LimitJson.OwnValue, DefinitionJson.OwnDefinition];
 
     private readonly ILookup<uint, Policy> _existing = plan.State.Definitions.Policies.ToLookup(policy => policy.VirtualHost);
     private readonly Dictionary<(uint Host, Utf8Text Name, bool IsOperator), Policy> _byName =
@@ -28,25 +28,25 @@ internal sealed class PolicyReader(ImportPlan plan)
             RemoveLimits(host);
         }
 
-        foreach (string list in (string[])["policies", DefinitionExport.OwnPolicies])
+        foreach (string list in (string[])["policies", DefinitionJson.OwnPolicies])
         {
             plan.ForEach(
                 list, "policy", PolicyFields,
-                (item, fields) => ReadPolicy(item, fields, fields, fields.Flag(DefinitionExport.OperatorField)));
+                (item, fields) => ReadPolicy(item, fields, fields, fields.Flag(DefinitionJson.OperatorField)));
         }
     }
 
     private void ReadParameter(ImportItem item, ManagementFields fields)
     {
         string component = fields.Required("component");
-        if (component == PolicyRoutes.OperatorComponent)
+        if (component == PolicyJson.OperatorComponent)
         {
             ReadPolicy(item, fields, fields.Object("value"), isOperator: true);
         }
-        else if (LimitRoutes.IsParameter(fields))
+        else if (LimitJson.IsParameter(fields))
         {
             PlannedHost host = plan.HostOf(item);
-            ResourceLimits changes = plan.Completed(LimitRoutes.ReadParameter(fields), host.Limits);
+            ResourceLimits changes = plan.Completed(LimitJson.ReadParameter(fields), host.Limits);
             (host.Limits, host.HasLimitsParameter) = (host.Limits.After(changes), true);
             plan.Set(new ImportStep(
                 ImportStage.Limits, item with { Kind = "limit", Name = "" },
@@ -82,8 +82,8 @@ internal sealed class PolicyReader(ImportPlan plan)
             return;
         }
 
-        Policy policy = PolicyRoutes.Read(host.Id, item.Name, fields, definition, isOperator);
-        foreach (string warning in PolicyRoutes.WarningsOf(policy))
+        Policy policy = PolicyJson.Read(host.Id, item.Name, fields, definition, isOperator);
+        foreach (string warning in PolicyJson.WarningsOf(policy))
         {
             plan.Notes.Warn(item, warning);
         }
@@ -106,7 +106,7 @@ internal sealed class PolicyReader(ImportPlan plan)
     /// </summary>
     private FieldTable? SupportedKeys(ImportItem item, ManagementFields entry, ManagementFields fields)
     {
-        FieldTable definition = entry.HasContent(DefinitionExport.OwnDefinition) ? entry.Table(DefinitionExport.OwnDefinition)
+        FieldTable definition = entry.HasContent(DefinitionJson.OwnDefinition) ? entry.Table(DefinitionJson.OwnDefinition)
             : fields.Table("definition");
         List<Field> keys = [.. definition];
         string[] unsupported = [.. keys.Select(NameOf).Intersect(PluginKeys)];

@@ -15,16 +15,16 @@ internal sealed class TopologyReader
 
     private static readonly string[] QueueFields =
     [
-        "name", "durable", "auto_delete", "arguments", "type", DefinitionExport.Presets, QueueJson.Overrides,
-        DefinitionExport.DeepArguments,
+        "name", "durable", "auto_delete", "arguments", "type", DefinitionJson.Presets, DefinitionJson.Overrides,
+        DefinitionJson.DeepArguments,
     ];
 
     private static readonly string[] ExchangeFields =
-        ["name", "type", "durable", "auto_delete", "internal", "arguments", DefinitionExport.DeepArguments];
+        ["name", "type", "durable", "auto_delete", "internal", "arguments", DefinitionJson.DeepArguments];
 
     private static readonly string[] BindingFields =
     [
-        "source", "destination", "destination_type", "routing_key", "arguments", "properties_key", DefinitionExport.DeepArguments,
+        "source", "destination", "destination_type", "routing_key", "arguments", "properties_key", DefinitionJson.DeepArguments,
     ];
 
     private static readonly string[] KnownExchangeArguments = [ExchangeArguments.Alternate, "x-delayed-type"];
@@ -100,11 +100,11 @@ internal sealed class TopologyReader
     private static string TextOf(FieldTable arguments) => FieldJson.IsTooDeep(arguments)
         ? Convert.ToBase64String(arguments.Encoded.Span) : FieldJson.ToNode(arguments).ToJsonString();
 
-    /// <summary>Takes <see cref="DefinitionExport.DeepArguments"/>, unless somebody has edited the readable arguments.</summary>
+    /// <summary>Takes <see cref="DefinitionJson.DeepArguments"/>, unless somebody has edited the readable arguments.</summary>
     private static FieldTable ArgumentsOf(ManagementFields fields)
     {
         FieldTable readable = fields.Table("arguments");
-        if (fields.Utf8(DefinitionExport.DeepArguments) is not { } text)
+        if (fields.Utf8(DefinitionJson.DeepArguments) is not { } text)
         {
             return readable;
         }
@@ -112,9 +112,9 @@ internal sealed class TopologyReader
         bool isBase64 = Base64.DecodeFromUtf8InPlace(text, out int length) == OperationStatus.Done;
         var deep = new FieldTable(text.AsMemory(0, length));
         bool matches = isBase64 && deep.InvalidTail.IsEmpty
-            && JsonNode.DeepEquals(DefinitionExport.Importable(FieldJson.ToNode(deep)), FieldJson.ToNode(readable));
+            && JsonNode.DeepEquals(DefinitionJson.Importable(FieldJson.ToNode(deep)), FieldJson.ToNode(readable));
         return matches ? deep : throw ImportPlan.Invalid(
-            $"{DefinitionExport.DeepArguments} does not match the arguments", "remove that field if you have changed them");
+            $"{DefinitionJson.DeepArguments} does not match the arguments", "remove that field if you have changed them");
     }
 
     private static bool AreEqual(FieldTable one, FieldTable other) =>
@@ -163,7 +163,7 @@ internal sealed class TopologyReader
     }
 
     private static SettingChanges OverridesOf(ManagementFields fields) =>
-        SettingValues.ToChanges(fields.NativeObject<QueueSettingValues>(QueueJson.Overrides) ?? []);
+        SettingValues.ToChanges(fields.NativeObject<QueueSettingValues>(DefinitionJson.Overrides) ?? []);
 
     /// <summary>
     /// Whether a queue of the file ends by its effective settings. The trash also knows an expiry whose policy is gone.
@@ -244,7 +244,7 @@ internal sealed class TopologyReader
             Notes.Warn(item, $"the field type has no effect, as in RabbitMQ; use the argument {QueueDeclaration.TypeArgument}");
         }
 
-        return fields.Flag(DefinitionExport.Presets) ? WithPresets(declaration) : declaration;
+        return fields.Flag(DefinitionJson.Presets) ? WithPresets(declaration) : declaration;
     }
 
     /// <summary>Such a queue has RaftMQ's own arguments if an AMQP client has declared it again.</summary>
@@ -254,9 +254,9 @@ internal sealed class TopologyReader
         if (DifferenceOf(layers.Declaration, declaration) is { } difference)
         {
             throw ImportPlan.Invalid(
-                $"a queue with {DefinitionExport.Presets} must be durable, and may have only its type and valid arguments "
+                $"a queue with {DefinitionJson.Presets} must be durable, and may have only its type and valid arguments "
                 + $"that only RaftMQ knows ({difference})",
-                $"use {QueueJson.Overrides} for its settings");
+                $"use {DefinitionJson.Overrides} for its settings");
         }
 
         return layers.Declaration;
@@ -266,7 +266,7 @@ internal sealed class TopologyReader
         current.Difference(wanted, comparesOwn: true) switch
         {
             var (name, received, present) => $"{name} is {present}, not {received}",
-            _ when wanted.HasPresets && !current.HasPresets => $"it was created without the flag {DefinitionExport.Presets}",
+            _ when wanted.HasPresets && !current.HasPresets => $"it was created without the flag {DefinitionJson.Presets}",
             _ => AreEqual(current.Arguments, wanted.Arguments) ? null : "it has other arguments",
         };
 

@@ -6,8 +6,11 @@ namespace RaftMQ.Http.Pipeline.Input;
 /// Parses the JSON of a request. A body of tiny values needs many times its size in memory, so the JSON tokens are counted before
 /// parsing.
 /// </summary>
-internal static class BoundedJson
+public static class BoundedJson
 {
+    /// <summary>An export of definitions has up to four levels around a table, and must be accepted as an import.</summary>
+    public const int MaxDepth = FieldJson.MaxLevels + 4;
+
     /// <summary>
     /// The maximum size of a JSON property name in bytes. No valid name is this long. The limit is needed because error messages
     /// repeat names, and the parser decodes names into pooled buffers.
@@ -17,7 +20,7 @@ internal static class BoundedJson
     /// <summary>The largest headers of a message fit, even if each byte is escaped.</summary>
     private const int MaxDecodedBytes = 6 * MessageContent.MaxPropertyBytes;
 
-    private static readonly JsonDocumentOptions Strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
+    private static readonly JsonDocumentOptions Strict = new() { MaxDepth = MaxDepth };
 
     /// <summary>Bounds the JSON of a text or a table before it is decoded, because decoding makes several copies.</summary>
     /// <exception cref="ProblemException">The value is too long.</exception>
@@ -46,7 +49,7 @@ internal static class BoundedJson
     public static void RequireUnicode(ReadOnlySpan<byte> body, string example)
     {
         bool isValid = Utf8.IsValid(body);
-        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = HttpLimits.MaxJsonDepth });
+        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = MaxDepth });
         try
         {
             while (isValid && reader.Read())
@@ -83,7 +86,7 @@ internal static class BoundedJson
     /// <exception cref="ProblemException">The body is not JSON, or has too many tokens.</exception>
     public static int CountTokens(ReadOnlySpan<byte> body, string example, int maxTokens)
     {
-        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = HttpLimits.MaxJsonDepth });
+        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = MaxDepth });
         int tokens = 0;
         try
         {

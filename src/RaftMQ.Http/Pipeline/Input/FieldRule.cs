@@ -3,7 +3,7 @@ using System.ComponentModel;
 
 namespace RaftMQ.Http.Pipeline.Input;
 
-internal enum FieldKind
+public enum FieldKind
 {
     Number,
     Flag,
@@ -16,7 +16,7 @@ internal enum FieldKind
     /// <summary>Like <see cref="Payload"/>, or any other JSON value except null.</summary>
     Body,
 
-    /// <summary>An object with any fields. <see cref="Messages.HeaderTable"/> checks them.</summary>
+    /// <summary>An object with any fields. The route checks them.</summary>
     Headers,
 
     Object,
@@ -27,7 +27,7 @@ internal enum FieldKind
 /// The validation rule for a field of a body or for a parameter of a query. The rule comes from the C# type and its data
 /// annotations, or from a row of a table of settings or limits.
 /// </summary>
-internal sealed record FieldRule(string Name, FieldKind Kind)
+public sealed record FieldRule(string Name, FieldKind Kind)
 {
     private static readonly ConcurrentDictionary<Type, FieldRule[]> FieldsOfTypes = [];
 
@@ -74,10 +74,10 @@ internal sealed record FieldRule(string Name, FieldKind Kind)
 
     public static FieldRule[] FieldsOf(Type type) => FieldsOfTypes.GetOrAdd(type, static type => FieldsOfTable(type) ??
     [
-        .. HttpJson.Options.GetTypeInfo(type).Properties.Select(property =>
+        .. RecordJson.Options.GetTypeInfo(type).Properties.Select(property =>
             Of(property.Name, property.PropertyType, property.AttributeProvider) with
             {
-                IsRequired = HttpJson.IsRequired(property),
+                IsRequired = RecordJson.IsRequired(property),
             }),
     ]);
 

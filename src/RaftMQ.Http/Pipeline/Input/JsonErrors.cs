@@ -16,6 +16,6 @@ public static class JsonErrors
             .ReplaceLineEndings(" ");
     }
 
-    internal static ProblemException Refused(JsonException error, string example) => new(Problem.Of(
+    public static ProblemException Refused(JsonException error, string example) => new(Problem.Of(
         Contracts.Reason.BadJson, $"the body is not JSON: {Reason(error)} ({Place(error)})", $"send {example}"));
 }

@@ -70,7 +70,7 @@ public sealed class RabbitMqHashTests : IAsyncLifetime
         await StatusAsync(Secret);
         await ReplacedAsync();
 
-        (await _node.As("admin").Put("/api/users/copy", UserRoutes.Export(Stored).ToJsonString())).Status.ShouldBe(201);
+        (await _node.As("admin").Put("/api/users/copy", UserJson.Export(Stored).ToJsonString())).Status.ShouldBe(201);
 
         (await _node.As("copy", Secret).Get("/v1/whoami")).Status.ShouldBe(200);
     }
@@ -83,7 +83,7 @@ public sealed class RabbitMqHashTests : IAsyncLifetime
         var fields = new ManagementFields(JsonSerializer.SerializeToElement(new { password_hash = hash }));
         List<string> warnings = [];
 
-        UserRoutes.Read("app", fields, warnings.Add, version);
+        UserJson.Read("app", fields, warnings.Add, version);
 
         warnings.ShouldBeEmpty();
     }
@@ -133,5 +133,5 @@ public sealed class RabbitMqHashTests : IAsyncLifetime
     private async Task<int> StatusAsync(string password) => (await _node.As("app", password).Get("/v1/whoami")).Status;
 
     private Task ReplacedAsync() =>
-        Eventually.TrueAsync(() => UserRoutes.HasOwnHash(Stored), () => "the weak hash is still stored");
+        Eventually.TrueAsync(() => UserJson.HasOwnHash(Stored), () => "the weak hash is still stored");
 }

@@ -10,7 +10,7 @@ public sealed class JsonTokenTests
     [Theory, Slow]
     [InlineData("/v1/queues/jobs/receive", HttpLimits.MaxJsonTokens)]
     [InlineData("/api/queues/%2F/jobs/get", HttpLimits.MaxJsonTokens)]
-    [InlineData("/api/definitions", HttpLimits.MaxDefinitionTokens)]
+    [InlineData("/api/definitions", DefinitionImport.MaxTokens)]
     public async Task A_body_with_too_many_tokens_is_refused(string path, int limit)
     {
         await using Service service = await Service.StartAsync(new EngineLimits());

@@ -256,9 +256,9 @@ public sealed partial class ReferencePageTests
         page.ShouldContain($"a request line of {HttpLimits.MaxRequestLineBytes >> 10} KiB");
         page.ShouldContain($"{HttpLimits.MaxHeaderCount} headers and {HttpLimits.MaxQueryParameters} query parameters");
         page.ShouldContain($"A JSON body: {HttpLimits.LargestBodyBytes >> 20} MiB");
-        page.ShouldContain($"and {HttpLimits.MaxJsonDepth} levels of nesting");
+        page.ShouldContain($"and {BoundedJson.MaxDepth} levels of nesting");
         page.ShouldContain(FormattableString.Invariant(
-            $"brackets): {HttpLimits.MaxJsonTokens:N0}, or {HttpLimits.MaxDefinitionTokens:N0} in an import of definitions"));
+            $"brackets): {HttpLimits.MaxJsonTokens:N0}, or {DefinitionImport.MaxTokens:N0} in an import of definitions"));
     }
 
     /// <summary>The keys in a table of the configuration page, in its order.</summary>

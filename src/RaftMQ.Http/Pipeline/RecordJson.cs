@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>The JSON options of all requests and responses. Only source-generated types work; there is no reflection.</summary>
-internal static partial class HttpJson
+public static partial class RecordJson
 {
     /// <summary>
     /// The options that ASP.NET uses for typed results. Code that calls the serializer directly uses them, too.
