@@ -28,7 +28,5 @@ global using RaftMQ.Queues.Administration;
 global using RaftMQ.Queues.Consumers;
 global using RaftMQ.Queues.Entries;
 global using RaftMQ.Queues.Limits;
-global using RaftMQ.Queues.Messages;
 global using RaftMQ.Queues.Properties;
-global using RaftMQ.Queues.Results;
 global using RaftMQ.Queues.Settings;

@@ -1,4 +1,3 @@
-using RaftMQ.Queues.Blocks;
 using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;

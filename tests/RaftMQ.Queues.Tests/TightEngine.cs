@@ -1,5 +1,4 @@
 using System.Text;
-using RaftMQ.Queues.Blocks;
 using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;

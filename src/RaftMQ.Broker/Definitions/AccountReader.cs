@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management.Definitions;
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>Plans the users, permissions and topic permissions of a definitions file.</summary>
 /// <param name="rabbitVersion">The version that has exported the file, if the file names it.</param>

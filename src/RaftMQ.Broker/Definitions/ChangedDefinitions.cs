@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
+using RaftMQ.Broker.VirtualHosts;
 
-namespace RaftMQ.Http.Management.Definitions;
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>Which definitions of its files a start imports.</summary>
 public enum StartImport

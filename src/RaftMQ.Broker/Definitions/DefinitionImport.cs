@@ -1,6 +1,8 @@
+using RaftMQ.Broker.Input;
 using RaftMQ.Broker.Previews;
+using RaftMQ.Broker.VirtualHosts;
 
-namespace RaftMQ.Http.Management.Definitions;
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>
 /// Imports a definitions file of RabbitMQ or RaftMQ (<c>docs/tutorials/moving-from-rabbitmq.md#definitions</c>).
@@ -38,7 +40,7 @@ public static class DefinitionImport
         }
         catch (ProblemException unreadable)
         {
-            return ImportNotes.OfUnreadableFile(unreadable.Problem.Text, options);
+            return ReportOfUnreadableFile(unreadable.Problem.Text, options);
         }
 
         return await RunAsync(session, json, options, virtualHost: null, changes);
@@ -53,7 +55,7 @@ public static class DefinitionImport
         await session.KeepAdminRightsAsync();
         if (document.ValueKind != JsonValueKind.Object)
         {
-            return ImportNotes.OfUnreadableFile($"it is {JsonKind.Describe(document)}; send {Example}", options);
+            return ReportOfUnreadableFile($"it is {JsonKind.Describe(document)}; send {Example}", options);
         }
 
         ImportState state = await session.VirtualHosts.ReadForImportAsync();
@@ -79,6 +81,13 @@ public static class DefinitionImport
         await ForEachStepAsync(ChangesOf(plan), step => ExecuteAsync(step, session));
         changes?.Complete();
         return plan.Notes.ToReport();
+    }
+
+    public static ImportReport ReportOfUnreadableFile(string text, ImportOptions options)
+    {
+        var notes = new ImportNotes(options);
+        notes.Refuse(ImportItem.File, text);
+        return notes.ToReport();
     }
 
     private static IEnumerable<IEnumerable<ImportStep>> ChangesOf(ImportPlan plan) =>

@@ -1,4 +1,6 @@
-namespace RaftMQ.Http.Management.Definitions;
+using System.Text.Json.Nodes;
+
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>What the export and the import of definitions must agree on: the fields that RaftMQ adds to the file.</summary>
 public static class DefinitionJson

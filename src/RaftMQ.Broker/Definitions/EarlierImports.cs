@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using RaftMQ.Broker.VirtualHosts;
 
-namespace RaftMQ.Broker.VirtualHosts;
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>What one node learns from the <see cref="ImportHistory"/> at its start, and how it adds to it.</summary>
 public sealed class EarlierImports

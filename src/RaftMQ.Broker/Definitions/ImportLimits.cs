@@ -1,4 +1,6 @@
-namespace RaftMQ.Http.Management.Definitions;
+using RaftMQ.Broker.VirtualHosts;
+
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>
 /// Adds up what an import creates, and refuses the file if the engine would refuse an item because of a limit. Each limit is

@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management.Definitions;
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>Collects the report of an import. The report has a bounded size, whatever the file has.</summary>
 internal sealed class ImportNotes(ImportOptions options)
@@ -14,13 +14,6 @@ internal sealed class ImportNotes(ImportOptions options)
     private int _omitted;
 
     public bool HasProblems => _problems.Count > 0;
-
-    public static ImportReport OfUnreadableFile(string text, ImportOptions options)
-    {
-        var notes = new ImportNotes(options);
-        notes.Refuse(ImportItem.File, text);
-        return notes.ToReport();
-    }
 
     public void Count(ImportItem item) => _counts[item.Kind] = _counts.GetValueOrDefault(item.Kind) + 1;
 

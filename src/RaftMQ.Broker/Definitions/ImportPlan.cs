@@ -1,4 +1,6 @@
-namespace RaftMQ.Http.Management.Definitions;
+using RaftMQ.Broker.VirtualHosts;
+
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>
 /// Validates a definitions file against the state of the cluster, and builds the steps that import it. Changes nothing, so a dry

@@ -1,4 +1,6 @@
-namespace RaftMQ.Http.Management;
+using RaftMQ.Broker.Input;
+
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>
 /// A JSON object of a request. RabbitMQ's clients send more fields than RaftMQ knows, and some write numbers, true and false as

@@ -1,4 +1,6 @@
-namespace RaftMQ.Http.Management.Definitions;
+using System.Text.Json.Nodes;
+
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>A policy in RabbitMQ's JSON format.</summary>
 public static class PolicyJson

@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management.Definitions;
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>Plans the policies and the parameters of a definitions file. Limits and operator policies are parameters.</summary>
 internal sealed class PolicyReader(ImportPlan plan)

@@ -1,4 +1,9 @@
-namespace RaftMQ.Http.Management.Definitions;
+using System.Buffers.Text;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker.Exchanges;
+using RaftMQ.Broker.VirtualHosts;
+
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>
 /// Plans the queues, exchanges and bindings of a definitions file. As in RabbitMQ, a queue or an exchange that exists stays as it

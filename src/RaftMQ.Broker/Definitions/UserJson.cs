@@ -1,4 +1,7 @@
-namespace RaftMQ.Http.Management.Definitions;
+using System.Buffers.Text;
+using System.Text.Json.Nodes;
+
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>A user in RabbitMQ's JSON format. RabbitMQ gives a user tags, and RaftMQ gives a user one role.</summary>
 public static class UserJson

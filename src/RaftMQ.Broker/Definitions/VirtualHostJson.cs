@@ -1,4 +1,7 @@
-namespace RaftMQ.Http.Management.Definitions;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker.VirtualHosts;
+
+namespace RaftMQ.Broker.Definitions;
 
 /// <summary>A virtual host in RabbitMQ's JSON format.</summary>
 public static class VirtualHostJson

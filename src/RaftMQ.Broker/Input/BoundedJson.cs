@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
+using System.Text.Unicode;
 
-namespace RaftMQ.Http.Pipeline.Input;
+namespace RaftMQ.Broker.Input;
 
 /// <summary>
 /// Parses the JSON of a request. A body of tiny values needs many times its size in memory, so the JSON tokens are counted before

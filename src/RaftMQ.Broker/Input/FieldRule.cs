@@ -1,7 +1,9 @@
-using System.Collections.Concurrent;
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
+using System.Reflection;
+using System.Text.Json.Nodes;
 
-namespace RaftMQ.Http.Pipeline.Input;
+namespace RaftMQ.Broker.Input;
 
 public enum FieldKind
 {

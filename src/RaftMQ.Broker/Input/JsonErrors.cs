@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Pipeline.Input;
+namespace RaftMQ.Broker.Input;
 
 /// <summary>Error messages of the JSON parser, without the parts that are for programmers.</summary>
 public static class JsonErrors

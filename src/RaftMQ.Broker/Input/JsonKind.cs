@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Pipeline.Input;
+namespace RaftMQ.Broker.Input;
 
 public static class JsonKind
 {

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace RaftMQ.Http.Pipeline.Input;
+namespace RaftMQ.Broker.Input;
 
 /// <summary>Checks JSON against the rules of a record, and deserializes it.</summary>
 public static class RecordBinder

@@ -1,6 +1,8 @@
+using System.Text.Encodings.Web;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 
-namespace RaftMQ.Http.Pipeline;
+namespace RaftMQ.Broker.Input;
 
 /// <summary>The JSON options of all requests and responses. Only source-generated types work; there is no reflection.</summary>
 public static partial class RecordJson

@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Pipeline.Input;
+namespace RaftMQ.Broker.Input;
 
 /// <summary>
 /// Reads every text file that a user gives to a node or a command. A file is UTF-8, or has the byte order mark of UTF-8, UTF-16

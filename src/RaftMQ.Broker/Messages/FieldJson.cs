@@ -1,4 +1,6 @@
-namespace RaftMQ.Http.Pipeline;
+using System.Text.Json.Nodes;
+
+namespace RaftMQ.Broker.Messages;
 
 /// <summary>Writes headers, which AMQP clients may nest, as JSON.</summary>
 public static class FieldJson

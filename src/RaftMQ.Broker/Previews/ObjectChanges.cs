@@ -1,8 +1,8 @@
-using RaftMQ.Broker.Trash;
+using RaftMQ.Broker.Definitions;
 using RaftMQ.Queues.Previews;
 using Values = System.Collections.Generic.IEnumerable<(string Name, string? Value)>;
 
-namespace RaftMQ.Http.Previews;
+namespace RaftMQ.Broker.Previews;
 
 /// <summary>In the order of increasing risk.</summary>
 internal enum ChangeAction

@@ -1,6 +1,4 @@
-using RaftMQ.Broker.Previews;
-
-namespace RaftMQ.Http.Previews;
+namespace RaftMQ.Broker.Previews;
 
 /// <summary>Turns a preview into its response. What the client may not see is in neither the list nor the totals.</summary>
 public static class PreviewReport

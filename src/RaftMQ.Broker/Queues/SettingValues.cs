@@ -1,4 +1,7 @@
-namespace RaftMQ.Http.Queues;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker.Input;
+
+namespace RaftMQ.Broker.Queues;
 
 /// <summary>
 /// The settings of a queue in JSON. Each row of <see cref="SettingTable"/> is one field, except the dead-letter target, which has

@@ -77,7 +77,8 @@ internal static class BindingEndpoints
     private static Binding BindingOf(uint host, Utf8Text exchange, CreateBindingRequest request)
     {
         var target = Utf8Text.Of(
-            request.ToExchange ?? request.Queue ?? throw RecordBinder.Missing("queue", JsonBody.ExampleOf<CreateBindingRequest>()));
+            request.ToExchange ?? request.Queue
+                ?? throw RecordBinder.Missing("queue", JsonBody.ExampleOf<CreateBindingRequest>()));
         if (request is { ToExchange: not null, Queue: not null })
         {
             throw Refused("toExchange", "there are both queue and toExchange", "send one of them");

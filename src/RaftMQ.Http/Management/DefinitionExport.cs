@@ -1,4 +1,4 @@
-namespace RaftMQ.Http.Management.Definitions;
+namespace RaftMQ.Http.Management;
 
 /// <summary>
 /// Writes a definitions file that RabbitMQ and RaftMQ can both import. Whatever RabbitMQ would refuse is in fields named

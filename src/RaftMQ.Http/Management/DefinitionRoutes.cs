@@ -1,6 +1,6 @@
 using Microsoft.Net.Http.Headers;
 
-namespace RaftMQ.Http.Management.Definitions;
+namespace RaftMQ.Http.Management;
 
 /// <summary>
 /// <c>/api/definitions</c>: everything that is declared, as one file (<c>docs/tutorials/moving-from-rabbitmq.md#definitions</c>).
@@ -35,7 +35,7 @@ internal static class DefinitionRoutes
         IQueryCollection query = context.Request.Query;
         if (query.Keys.Except([DryRun, SkipUnsupported, Report]).FirstOrDefault() is { } unknown)
         {
-            throw ImportPlan.Invalid($"the parameter {unknown} is unknown", $"use {DryRun}, {SkipUnsupported} or {Report}");
+            throw Invalid($"the parameter {unknown} is unknown", $"use {DryRun}, {SkipUnsupported} or {Report}");
         }
 
         var options = new ImportOptions(IsSet(query, DryRun), IsSet(query, SkipUnsupported));
@@ -47,7 +47,7 @@ internal static class DefinitionRoutes
         }
         catch (ProblemException unreadable) when (unreadable.Problem.Reason == Reason.BadJson)
         {
-            await RefuseAsync(context, Reason.BadJson, ImportNotes.OfUnreadableFile(unreadable.Problem.Text, options));
+            await RefuseAsync(context, Reason.BadJson, DefinitionImport.ReportOfUnreadableFile(unreadable.Problem.Text, options));
             return;
         }
 
@@ -65,7 +65,7 @@ internal static class DefinitionRoutes
     {
         "true" or "" => true,
         "false" => false,
-        _ => throw ImportPlan.Invalid($"the parameter {name} is wrong", "use true or false"),
+        _ => throw Invalid($"the parameter {name} is wrong", "use true or false"),
     };
 
     private static async Task AcceptAsync(HttpContext context, ImportReport report, bool wantsReport)
@@ -181,11 +181,13 @@ internal static class DefinitionRoutes
             }
         }
 
-        throw ImportPlan.Invalid(
+        throw Invalid(
             "the form has no field named file", "send the definitions in that field, or as the request body");
 
         static bool NamesFile(ReadOnlySpan<byte> headers) =>
             headers.IndexOf(" name=\"file\""u8) >= 0 || headers.IndexOf(" name=file;"u8) >= 0
             || headers.EndsWith(" name=file"u8);
     }
+
+    private static ProblemException Invalid(string what, string advice) => new(Problem.Of(Reason.BadValue, what, advice));
 }

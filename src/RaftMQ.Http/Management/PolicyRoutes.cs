@@ -42,7 +42,8 @@ internal sealed class PolicyRoutes(bool isOperator)
         Policy policy = PolicyJson.Read(host.Id, name, fields, fields.Table("definition"), isOperator);
         if (Array.Find(PolicyJson.IdleKeysOf(policy), key => key.Use == KeyUse.Removed) is { } removed)
         {
-            throw PolicyJson.Refused($"{removed.Name} is not a recognised policy setting; leave it out, as every queue is replicated");
+            throw PolicyJson.Refused(
+                $"{removed.Name} is not a recognised policy setting; leave it out, as every queue is replicated");
         }
 
         await context.Session().Policies.SetAsync(policy);

@@ -18,7 +18,8 @@ internal static class VirtualHostRoutes
         VirtualHostInfo[] hosts = await context.HostsAsync();
         Func<JsonObject, uint, JsonObject> addStatistics = await StatisticsJson.ReadHostsAsync(context, null);
         await ManagementResponse.SendAsync(
-            context, hosts, host => host.Name.ToString(), host => addStatistics(VirtualHostJson.Describe(host, context.Session()), host.Id));
+            context, hosts, host => host.Name.ToString(),
+            host => addStatistics(VirtualHostJson.Describe(host, context.Session()), host.Id));
     }
 
     private static async Task GetAsync(HttpContext context)

@@ -1,5 +1,3 @@
-using RaftMQ.Broker.Previews;
-
 namespace RaftMQ.Http.Previews;
 
 /// <summary>Runs the handler of a change for a <see cref="Preview"/>, and responds with that preview instead.</summary>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.DataFolders;
 
 /// <summary>
 /// Remembers when the node has last written a complete backup, as the date of an empty file in the data folder. The file is only

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.DataFolders;
 
 /// <summary>Remembers which folders of a path were missing, to delete them again if a command fails.</summary>
 internal sealed class CreatedFolders

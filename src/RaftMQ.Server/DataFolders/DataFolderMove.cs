@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.DataFolders;
 
 /// <summary>Moves the data folder of a stopped node to another file system (src/RaftMQ.Server/README.md#the-volume).</summary>
 internal static class DataFolderMove

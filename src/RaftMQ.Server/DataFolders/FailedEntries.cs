@@ -1,6 +1,6 @@
 using RaftMQ.Replica.Apply;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.DataFolders;
 
 /// <summary>Tells the operator which log entry cannot be applied. A node and <c>raftmq recover</c> use the same words.</summary>
 internal static class FailedEntries

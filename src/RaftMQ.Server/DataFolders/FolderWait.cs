@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.DataFolders;
 
 /// <summary>
 /// Waits while another process uses the data folder: <c>raftmq inspect</c>, or a node that was killed while its disk did not

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.DataFolders;
 
 /// <summary>
 /// Makes all files that this program creates readable only by their owner, whatever the mode of the folder. Data files, backups

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.DataFolders;
 
 /// <summary>
 /// Keeps a restored node from starting in the place of a member of the old cluster, where the other members would go on as a

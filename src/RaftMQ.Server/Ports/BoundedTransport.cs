@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// Accepts a connection only while fewer than a maximum are open. Further connections wait in the kernel's queue, where they use

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// The sockets that clients may hold. They have two kinds of users: HTTP, and the protocols with lasting connections.

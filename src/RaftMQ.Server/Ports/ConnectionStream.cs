@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// Both directions of a connection as one stream. Disposing the stream does nothing, because the listener closes the connection.

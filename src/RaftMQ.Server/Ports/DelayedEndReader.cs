@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// Wraps the input of a connection, and reports the end of the input only after Kestrel has seen all bytes. Otherwise Kestrel

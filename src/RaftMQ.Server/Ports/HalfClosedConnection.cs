@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// Serves clients that close their sending side after the request. Kestrel treats the end of the input as the end of the

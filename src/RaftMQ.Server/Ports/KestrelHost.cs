@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftMQ.Connections.Listening;
 using RaftMQ.Sockets;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>Builds and starts the Kestrel server of one protocol, without the unused parts of the framework.</summary>
 internal static class KestrelHost

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// Looks up the addresses of a name, as <see cref="Dns.GetHostAddressesAsync(string, CancellationToken)"/> does.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>A port for clients: its protocol, its address, and whether it uses TLS.</summary>
 internal sealed record Listener(ListenerKind Kind, IPEndPoint Address, bool UsesTls = false)

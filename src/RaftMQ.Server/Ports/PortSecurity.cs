@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>What all client ports share: TLS, the PROXY protocol, and the connection limit for each remote address.</summary>
 internal sealed class PortSecurity(NodePlan plan, ClientErrors errors)

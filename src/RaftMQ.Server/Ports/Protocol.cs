@@ -1,6 +1,6 @@
 using RaftMQ.Connections.Listening;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// What the clients of a port speak. This file is the one place where a protocol is registered: its ports, its keys in the

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftMQ.Connections.Listening;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>The ports of a protocol whose clients stay connected.</summary>
 internal sealed class ProtocolListener(ProtocolHandler handler, Listener[] listeners) : IAsyncDisposable

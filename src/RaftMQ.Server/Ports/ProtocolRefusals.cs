@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// Adds the reason for a refusal and the exceeded limit to the headers of Kestrel's own error responses. Kestrel refuses invalid

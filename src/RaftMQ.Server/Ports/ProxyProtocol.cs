@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// Replaces the address of a load balancer with the address of its client, which the balancer sends in front of all other bytes

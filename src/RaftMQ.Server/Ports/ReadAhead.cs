@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// Keeps the last bytes of a client whose connection is reset. An MQTT client closes its socket right after DISCONNECT, and that

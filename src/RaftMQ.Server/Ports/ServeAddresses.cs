@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>The listen addresses of a node of <c>raftmq serve</c>.</summary>
 /// <param name="Listeners">The ports for clients; <see cref="ListenerKind.Client"/> is first.</param>

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// One port for clients and other nodes, as the assignment allows. The first bytes of a connection show whether a client or a

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// The buffers of client sockets. Kestrel receives into one buffer with each system call. With its own buffers of 4 KiB, a

@@ -1,7 +1,7 @@
 using System.Net.WebSockets;
 using RaftMQ.Connections;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// The binary frames of a WebSocket as a stream of bytes. The borders of frames mean nothing [MQTT-6.0.0-2], and a text frame

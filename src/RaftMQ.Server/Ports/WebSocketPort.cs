@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftMQ.Connections;
 using RaftMQ.Http.Pipeline;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Ports;
 
 /// <summary>
 /// The HTTP part of a port whose protocol runs over a WebSocket (RFC 6455). A connection gets one request. After the upgrade, the

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Processes;
 
 /// <summary>
 /// Remembers in the data folder when the node has crashed. The other nodes count its restarts too, but a single node has no other

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Processes;
 
 /// <summary>
 /// Runs a node that owns this process. The ports are opened first, so that a port in use is reported before the folder changes.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Processes;
 
 /// <summary>
 /// The number of files that the process may have open (RLIMIT_NOFILE), sockets included. Clients get only the descriptors that

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Processes;
 
 /// <summary>
 /// Handles signals until the process has ended. A signal during the last steps of the process must not change the exit code.

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Processes;
 
 /// <summary>
 /// Talks to systemd (sd_notify(3)). The node says when it has started, so <c>systemctl restart</c> fails if it does not. The node

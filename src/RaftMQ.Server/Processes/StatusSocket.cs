@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Processes;
 
 /// <summary>
 /// A Unix socket on which the node sends its <see cref="LocalStatus"/> to each caller, and reads nothing. The health commands of

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Processes;
 
 /// <summary>A request to stop the node.</summary>
 /// <param name="HandsOver">Whether clients and leadership move to other nodes first.</param>

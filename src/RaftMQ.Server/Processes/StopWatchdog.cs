@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Processes;
 
 /// <summary>
 /// Limits how long the stop of a node may stall. A stop makes progress while the disk completes writes. Reads do not count: a

@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Processes;
 
 /// <summary>
 /// A node under the supervisor of <c>raftmq dev</c>. The signals for Ctrl-C and for a closed terminal reach the whole process

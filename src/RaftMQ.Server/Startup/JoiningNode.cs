@@ -1,6 +1,6 @@
 using RaftMQ.Storage.Identity;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Startup;
 
 /// <summary>
 /// Runs a node that joins a running cluster, or has joined before. A node without data asks the cluster for its id and members,

@@ -1,9 +1,9 @@
+using RaftMQ.Broker.Definitions;
 using RaftMQ.Broker.Previews;
 using RaftMQ.Broker.Session;
 using RaftMQ.Broker.VirtualHosts;
-using RaftMQ.Http.Management.Definitions;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Startup;
 
 // The import of the definitions files.
 internal sealed partial class NodeStartup

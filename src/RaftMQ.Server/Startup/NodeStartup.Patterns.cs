@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Startup;
 
 // The warnings about permissions that an older release has stored.
 internal sealed partial class NodeStartup

@@ -1,6 +1,6 @@
 using RaftMQ.Broker.Session;
 
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Startup;
 
 /// <summary>
 /// The last steps of the start of a node: the first user, the definitions, and the log line that tools wait for.

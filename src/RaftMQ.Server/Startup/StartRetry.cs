@@ -1,4 +1,4 @@
-namespace RaftMQ.Server.Hosting;
+namespace RaftMQ.Server.Startup;
 
 /// <summary>
 /// Retries the start of a node while a listen address is not available, or a certificate is not valid now. When a machine boots,

@@ -8,7 +8,7 @@ using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Users;
 using RaftMQ.Queues.VirtualHosts;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using RaftMQ.Server.Security;
 using RaftMQ.Testing.Amqp10;
 

@@ -1,5 +1,5 @@
 using RaftMQ.Integration.Tests.Amqp10;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using RaftMQ.Testing.Amqp10;
 using static RaftMQ.Testing.Amqp10.Amqp10Codec;
 

@@ -2,7 +2,7 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Integration.Tests.Rules;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using static RaftMQ.Integration.Tests.Rules.RawChannel;
 
 namespace RaftMQ.Integration.Tests.Contract;

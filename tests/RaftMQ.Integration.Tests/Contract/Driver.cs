@@ -1,4 +1,4 @@
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
 namespace RaftMQ.Integration.Tests.Contract;
 

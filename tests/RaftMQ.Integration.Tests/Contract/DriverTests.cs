@@ -1,5 +1,5 @@
 using RaftMQ.Queues.Apply;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
 namespace RaftMQ.Integration.Tests.Contract;
 

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using RaftMQ.Integration.Tests.Mqtt;
 using RaftMQ.Integration.Tests.Rules;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
 namespace RaftMQ.Integration.Tests.Contract;
 

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using RaftMQ.Server.Security;
 
 namespace RaftMQ.Integration.Tests.Contract;

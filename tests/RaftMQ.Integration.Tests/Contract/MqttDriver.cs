@@ -1,7 +1,7 @@
 using System.Net.WebSockets;
 using RaftMQ.Integration.Tests.Mqtt;
 using RaftMQ.Mqtt.Wire;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
 namespace RaftMQ.Integration.Tests.Contract;
 

@@ -3,7 +3,6 @@ using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Integration.Tests.Mqtt.Wire;
 using RaftMQ.Mqtt.Connections;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Publishes;
 
 namespace RaftMQ.Integration.Tests.Mqtt;
 

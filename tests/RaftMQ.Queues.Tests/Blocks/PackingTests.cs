@@ -1,7 +1,6 @@
 using System.Text;
 using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Apply;
-using RaftMQ.Queues.Blocks;
 using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;

@@ -1,13 +1,11 @@
 using System.Text;
 using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Apply;
-using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Groups;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;

@@ -67,7 +67,12 @@ public sealed class EntryFormatTests
         new Receive(Name, 1, 0) { Consumer = 20, User = ulong.MaxValue },
         new Publish(MessageContent.For(Name, default)) { Key = new(Utf8Text.Of("key"), ulong.MaxValue), Cancels = true },
         MqttRequests.Retained("a/b", "body") with { Id = new byte[3], Session = 21, PacketId = ushort.MaxValue },
-        MqttRequests.Connect("device", 22) with { StartsClean = true, Will = MqttRequests.Retained("a", "will"), WillDelayMs = 23 },
+        MqttRequests.Connect("device", 22) with
+        {
+            StartsClean = true,
+            Will = MqttRequests.Retained("a", "will"),
+            WillDelayMs = 23,
+        },
         new ChangeFilter(Name, 24, new(Utf8Text.Of("$share/g/#"), 1) { NoLocal = true, Identifier = 25 }) { Removes = true },
         new CopyRetained(26, Utf8Text.Of("a/+"), 27) { From = Utf8Text.Of("a/b") },
         new ScanRetained(34) { IsForFullDisk = true },

@@ -259,7 +259,8 @@ public sealed class FootprintTests
         ShouldFit("packet ids", (id, _) => MqttRequests.Message("none/x/y", "") with { Session = Sessions + id, PacketId = 1 });
         ShouldFit("retained messages", (_, name) => MqttRequests.Retained($"{name}/a", "m"));
         ShouldFit("copies", (id, name) => new CopyRetained(Sessions + id, Utf8Text.Of($"{name}/+"), long.MaxValue));
-        ShouldFit("scans", (id, name) => MqttRequests.Filter(name, Sessions + id, $"{name}/+") with { Retained = RetainHandling.Always });
+        ShouldFit("scans", (id, name) =>
+            MqttRequests.Filter(name, Sessions + id, $"{name}/+") with { Retained = RetainHandling.Always });
         ShouldFit("scanned copies", (id, _) => new ScanRetained(Sessions + id));
         ShouldFit(
             "queues with one key",

@@ -6,7 +6,6 @@ using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;

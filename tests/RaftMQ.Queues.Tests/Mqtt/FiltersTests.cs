@@ -1,7 +1,6 @@
 using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Keys;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Policies;
 using RaftMQ.Queues.Publishes;

@@ -1,5 +1,4 @@
 using RaftMQ.Queues.Administration;
-using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Mqtt;
 using RaftMQ.Queues.Results;

@@ -1,5 +1,4 @@
 using RaftMQ.Queues.Administration;
-using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Properties;

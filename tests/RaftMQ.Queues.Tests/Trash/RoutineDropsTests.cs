@@ -3,7 +3,6 @@ using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;

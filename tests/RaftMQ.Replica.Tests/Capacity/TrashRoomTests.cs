@@ -1,7 +1,6 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Publishes;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Capacity;

@@ -1,5 +1,4 @@
 using RaftMQ.Queues.Consumers;
-using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Disk;

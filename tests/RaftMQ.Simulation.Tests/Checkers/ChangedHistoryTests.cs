@@ -1,7 +1,6 @@
 using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Simulation.Checkers;
 using RaftMQ.Simulation.Histories;

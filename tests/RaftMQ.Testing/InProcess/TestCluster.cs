@@ -16,6 +16,7 @@ using RaftMQ.Queues.VirtualHosts;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Testing.InProcess;

@@ -1,7 +1,6 @@
 using CsCheck;
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
-using RaftMQ.Node;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 

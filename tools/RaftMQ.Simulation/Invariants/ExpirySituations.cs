@@ -1,7 +1,6 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Apply;
-using RaftMQ.Queues.Exchanges;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;

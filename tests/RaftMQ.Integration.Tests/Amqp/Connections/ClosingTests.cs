@@ -5,7 +5,6 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Administration;
 using RaftMQ.Queues.Apply;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Publishes;
 
 namespace RaftMQ.Integration.Tests.Amqp.Connections;
 

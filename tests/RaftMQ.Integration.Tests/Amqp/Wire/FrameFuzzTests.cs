@@ -7,7 +7,6 @@ using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Integration.Tests.Amqp.Wire;
 

@@ -9,7 +9,6 @@ using RaftMQ.Queues.DeadLetters;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 using RaftMQ.Testing.Amqp10;
 using static RaftMQ.Testing.Amqp10.RawMessage;
 

@@ -1,9 +1,8 @@
 using System.Text.Json;
+using RaftMQ.Broker.Definitions;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Management;
-using RaftMQ.Http.Management.Definitions;
 
-namespace RaftMQ.Integration.Tests.Http.Management.Definitions;
+namespace RaftMQ.Integration.Tests.Broker.Definitions;
 
 public sealed class ChangedDefinitionsTests
 {

@@ -2,9 +2,9 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Broker.Definitions;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Management.Definitions;
 using RaftMQ.Integration.Tests.Amqp;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Exchanges;
@@ -12,7 +12,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
-namespace RaftMQ.Integration.Tests.Http.Management.Definitions;
+namespace RaftMQ.Integration.Tests.Broker.Definitions;
 
 /// <summary>What RabbitMQ does with the same kinds of files was checked with RabbitMQ 4.2.</summary>
 public sealed class DefinitionImportTests : IAsyncLifetime

@@ -1,7 +1,7 @@
 using System.Text;
-using RaftMQ.Http.Pipeline.Input;
+using RaftMQ.Broker.Input;
 
-namespace RaftMQ.Integration.Tests.Http.Pipeline;
+namespace RaftMQ.Integration.Tests.Broker.Input;
 
 public sealed class TextFileTests
 {

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using RaftMQ.Http.Pipeline;
+using RaftMQ.Broker.Messages;
 using RaftMQ.Queues.Properties;
 
-namespace RaftMQ.Integration.Tests.Http.Pipeline;
+namespace RaftMQ.Integration.Tests.Broker.Messages;
 
 /// <summary>Every table that an AMQP client can send becomes a valid JSON object.</summary>
 public sealed class FieldJsonTests

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using RaftMQ.Http.Management;
+using RaftMQ.Broker.Definitions;
 using RaftMQ.Queues.Users;
 using RaftMQ.Testing.Http;
 

@@ -8,7 +8,7 @@ using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Apply;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.DataFolders;
 
 namespace RaftMQ.Integration.Tests.Cli.Backups;
 

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Cli.Dev;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
 namespace RaftMQ.Integration.Tests.Cli.Dev;
 

@@ -7,7 +7,7 @@ using RaftMQ.Cli;
 using RaftMQ.Cli.Image;
 using RaftMQ.Contracts;
 using RaftMQ.Server;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Processes;
 
 namespace RaftMQ.Integration.Tests.Cli.Image;
 

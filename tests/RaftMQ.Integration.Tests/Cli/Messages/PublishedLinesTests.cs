@@ -1,9 +1,9 @@
 using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json;
+using RaftMQ.Broker.Input;
 using RaftMQ.Cli.Messages;
 using RaftMQ.Client;
-using RaftMQ.Http.Pipeline.Input;
 
 namespace RaftMQ.Integration.Tests.Cli.Messages;
 

@@ -1,5 +1,5 @@
+using RaftMQ.Broker.Queues;
 using RaftMQ.Cli.Queues;
-using RaftMQ.Http.Queues;
 
 namespace RaftMQ.Integration.Tests.Cli.Queues;
 

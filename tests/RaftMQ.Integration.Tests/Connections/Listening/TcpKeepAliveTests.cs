@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using RaftMQ.Connections;
 using RaftMQ.Connections.Listening;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
 namespace RaftMQ.Integration.Tests.Connections.Listening;
 

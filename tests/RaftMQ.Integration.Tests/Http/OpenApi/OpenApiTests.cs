@@ -1,8 +1,8 @@
 using System.Text.Json;
 using RaftMQ.Broker.Messages;
 using RaftMQ.Broker.Problems;
+using RaftMQ.Broker.Queues;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Queues;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Testing.Http;

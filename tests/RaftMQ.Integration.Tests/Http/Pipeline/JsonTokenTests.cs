@@ -1,3 +1,4 @@
+using RaftMQ.Broker.Definitions;
 using RaftMQ.Http.Connections;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Testing.Http;

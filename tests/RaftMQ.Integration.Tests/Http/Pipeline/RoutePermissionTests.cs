@@ -9,7 +9,7 @@ using RaftMQ.Http.Pipeline;
 using RaftMQ.Http.Previews;
 using RaftMQ.Queues.Users;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Pipeline;

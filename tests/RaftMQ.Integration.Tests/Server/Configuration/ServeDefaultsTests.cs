@@ -1,7 +1,7 @@
 using System.Net;
 using RaftMQ.Broker.Security;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
 
 namespace RaftMQ.Integration.Tests.Server.Configuration;

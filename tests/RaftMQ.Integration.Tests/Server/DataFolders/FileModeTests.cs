@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 using RaftMQ.Contracts;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.DataFolders;
 
 /// <summary>Only the owner can read what the program writes.</summary>
 [UnsupportedOSPlatform("windows")]

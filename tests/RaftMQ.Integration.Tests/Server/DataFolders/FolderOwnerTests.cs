@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 using RaftMQ.Storage.Transfer;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.DataFolders;
 
 /// <summary>A data folder with files that the user of the node cannot open, for example after one start as root.</summary>
 [UnsupportedOSPlatform("windows")]

@@ -2,6 +2,7 @@ using System.Net;
 using RaftMQ.Consensus;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
 namespace RaftMQ.Integration.Tests.Server.Hosting;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Ports;
 
 /// <summary>Only a limited number of connections is accepted. The others wait in the queue of the kernel.</summary>
 public sealed class BoundedTransportTests

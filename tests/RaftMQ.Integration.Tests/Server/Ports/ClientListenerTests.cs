@@ -5,9 +5,9 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Ports;
 
 public sealed class ClientListenerTests
 {

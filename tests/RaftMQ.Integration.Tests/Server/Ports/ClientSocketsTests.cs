@@ -1,6 +1,6 @@
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Ports;
 
 public sealed class ClientSocketsTests
 {

@@ -2,9 +2,9 @@ using System.Net;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Ports;
 
 /// <summary>The listen addresses of a node, and the warnings if other members cannot reach them.</summary>
 public sealed class ListenAddressTests

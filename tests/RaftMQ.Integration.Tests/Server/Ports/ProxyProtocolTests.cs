@@ -4,9 +4,9 @@ using System.Text;
 using Microsoft.AspNetCore.Connections;
 using RaftMQ.Broker.Problems;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Ports;
 
 public sealed class ProxyProtocolTests
 {

@@ -7,11 +7,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using RaftMQ.Testing.Http;
 using RaftMQ.Transport;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Ports;
 
 /// <summary>Clients and peers share one port. The first bytes tell them apart, and no connection blocks another one.</summary>
 public sealed class SharedPortTests : IAsyncLifetime

@@ -8,9 +8,9 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Mqtt;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Ports;
 
 /// <summary>A WebSocket as a connection. The test has the role of the protocol.</summary>
 public sealed class WebSocketPortTests : IAsyncLifetime

@@ -1,7 +1,7 @@
 using RaftMQ.Integration.Tests.Server.Configuration;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Processes;
 
 public sealed class FileSizeLimitTests
 {

@@ -3,7 +3,7 @@ using System.Net;
 using RaftMQ.Contracts;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Processes;
 
 /// <summary>How a node reacts to signals from users, shells and service managers.</summary>
 public sealed class NodeSignalTests : NodeProcessTestBase

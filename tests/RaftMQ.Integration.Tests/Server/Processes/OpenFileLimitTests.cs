@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Logging;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Processes;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Processes;
 
 /// <summary>The number of client connections depends on the limit on open files.</summary>
 public sealed class OpenFileLimitTests

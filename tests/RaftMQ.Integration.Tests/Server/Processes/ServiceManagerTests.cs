@@ -3,10 +3,10 @@ using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Processes;
 using RaftMQ.Storage.Files;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Processes;
 
 /// <summary>A start or a stop gets more time while it makes progress, and only then.</summary>
 public sealed class ServiceManagerTests : IDisposable

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Integration.Tests.Amqp;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using RaftMQ.Server.Security;
 
 namespace RaftMQ.Integration.Tests.Server.Security;

@@ -5,9 +5,10 @@ using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker.Security;
 using RaftMQ.Node.Telemetry;
 using RaftMQ.Server;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Processes;
 using RaftMQ.Server.Remote;
 using RaftMQ.Server.Security;
+using RaftMQ.Server.Startup;
 
 namespace RaftMQ.Integration.Tests.Server.Security;
 

@@ -16,6 +16,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Node;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using RaftMQ.Server.Security;
 using RaftMQ.Transport;
 

@@ -4,7 +4,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Integration.Tests.Cli;
 using RaftMQ.Server.Configuration;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Startup;
 
 // Which definitions a start imports again.
 public sealed partial class NodeStartupTests

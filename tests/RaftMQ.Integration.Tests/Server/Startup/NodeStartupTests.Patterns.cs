@@ -1,7 +1,7 @@
 using System.Net;
 using RaftMQ.Consensus;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Startup;
 
 public sealed partial class NodeStartupTests
 {

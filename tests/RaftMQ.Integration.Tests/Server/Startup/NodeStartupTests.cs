@@ -13,8 +13,10 @@ using RaftMQ.Integration.Tests.Server.Configuration;
 using RaftMQ.Replica;
 using RaftMQ.Server;
 using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
+using RaftMQ.Server.Processes;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Startup;
 
 /// <summary>The first user and the definitions at the start of a node, which runs in the test process.</summary>
 public sealed partial class NodeStartupTests : IDisposable

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Testing.Processes;
 
-namespace RaftMQ.Integration.Tests.Server.Hosting;
+namespace RaftMQ.Integration.Tests.Server.Startup;
 
 /// <summary>A node whose addresses or certificates cannot be used when it starts, for example after a reboot.</summary>
 public sealed class StartRetryTests : NodeProcessTestBase

@@ -1,6 +1,5 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Administration;
-using RaftMQ.Queues.Consumers;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Migration;

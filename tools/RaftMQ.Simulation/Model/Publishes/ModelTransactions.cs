@@ -1,5 +1,4 @@
 using RaftMQ.Queues.Consumers;
-using RaftMQ.Queues.Messages;
 using RaftMQ.Queues.Publishes;
 using RaftMQ.Queues.Results;
 

@@ -15,7 +15,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Integration.Tests.Http.Pipeline.Fuzzing;

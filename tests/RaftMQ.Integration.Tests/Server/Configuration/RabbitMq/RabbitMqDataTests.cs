@@ -1,6 +1,6 @@
 using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.DataFolders;
 using RaftMQ.Storage.Files;
 using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
 

@@ -1,5 +1,5 @@
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
 
 namespace RaftMQ.Integration.Tests.Server.Configuration.RabbitMq;

@@ -5,7 +5,7 @@ using RaftMQ.Connections.Channels;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Ports;
 using static RaftMQ.Integration.Tests.Server.Configuration.FakeRoot;
 
 namespace RaftMQ.Integration.Tests.Server.Configuration.RabbitMq;
