@@ -67,6 +67,21 @@ public abstract class ChannelTest : IAsyncLifetime
     protected async Task<string> RefusalAsync(Task method)
     {
         ShutdownEventArgs reason = (await Assert.ThrowsAnyAsync<OperationInterruptedException>(() => method)).ShutdownReason!;
+        return await ReopenAsync(reason);
+    }
+
+    /// <summary>
+    /// Like <see cref="RefusalAsync"/>, after a publish. A further method could reach the broker after the client's
+    /// <c>close-ok</c>, and would then close the connection.
+    /// </summary>
+    protected async Task<string> RefusalOfPublishAsync()
+    {
+        await TestCluster.EventuallyAsync(() => Channel.IsClosed);
+        return await ReopenAsync(Channel.CloseReason!);
+    }
+
+    private async Task<string> ReopenAsync(ShutdownEventArgs reason)
+    {
         await OpenChannelAsync();
         return $"{reason.ReplyCode} {reason.ReplyText}";
     }

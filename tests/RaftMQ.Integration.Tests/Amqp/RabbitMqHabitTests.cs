@@ -126,7 +126,7 @@ public sealed class RabbitMqHabitTests : ChannelTest
 
         await PublishAsync(value, "m");
 
-        (await RefusalAsync(Channel.QueueDeclarePassiveAsync("q"))).ShouldMatch($"^406 .*{DeliveryTime}");
+        (await RefusalOfPublishAsync()).ShouldMatch($"^406 .*{DeliveryTime}");
     }
 
     private async Task PublishAsync(object deliveryTime, string body) => await Channel.BasicPublishAsync(

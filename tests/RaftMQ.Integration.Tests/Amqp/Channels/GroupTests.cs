@@ -31,7 +31,7 @@ public sealed class GroupTests : ChannelTest
 
         await PublishAsync(group: 7, body: 0);
 
-        (await RefusalAsync(Channel.MessageCountAsync("q"))).ShouldMatch("^406 .*x-group-id.*not a number");
+        (await RefusalOfPublishAsync()).ShouldMatch("^406 .*x-group-id.*not a number");
         (await Channel.MessageCountAsync("q")).ShouldBe(0U);
     }
 
