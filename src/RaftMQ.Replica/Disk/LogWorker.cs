@@ -37,6 +37,8 @@ public sealed class LogWorker : IDiskWorker
             }
             else if (item is SegmentEndRequired end && _log.TryEndSegment(end.Number))
             {
+                // The new segment was a spare, on which a waiting write may have counted. So that write must ask again.
+                _requiredSpares = 0;
                 results.Add(new LogWritten(_log.TakeUpdate()));
             }
         }

@@ -34,6 +34,28 @@ public sealed class LogWorkerTests
     }
 
     [Fact]
+    public void A_waiting_write_asks_again_if_the_end_of_a_segment_takes_one_of_its_spares()
+    {
+        const int Needed = 4;
+        LogEntry[] entries =
+        [
+            .. Enumerable.Range(1, 10)
+                .Select(index => new LogEntry(new((ulong)index), new Term(1), EntryKind.Command, default, new byte[15_000])),
+        ];
+        _worker.Do([.. Spares(Needed - 1), new LogWrite(1, new WalWrite(new(new Term(1), null), null, entries), null)], _results);
+        _results.Select(result => result.Message).ShouldBe([new SparesRequired(Needed)]);
+        _results.Clear();
+
+        _worker.Do([new SegmentEndRequired(1), .. Spares(Needed)], _results);
+
+        _results.Count.ShouldBe(2);
+        _folder.Log.Apply(_results[0].Message.ShouldBeOfType<LogWritten>().Update);
+        _results[1].Message.ShouldBe(new SparesRequired(Needed));
+        _worker.Do(Spares(Needed), _results);
+        _results[^1].Input.ShouldBeOfType<PersistedInput>().WriteId.ShouldBe(1UL);
+    }
+
+    [Fact]
     public void Entries_can_be_read_before_the_replica_hears_that_they_are_durable()
     {
         _worker.Do([.. Spares(1), WriteOf(1, bytes: 100)], _results);
