@@ -73,5 +73,8 @@ jobs:
         with:
           dotnet-version: 11.0.x
       # The step has the shorter limit. A job that reaches its own limit is cancelled, and that would block a release.
+      # With the tier of the gate, random tests try more cases. Slow tests run only on Linux.
       - run: dotnet test --solution .ci/all.slnx
+        env:
+          TEST_TIER: gate
         timeout-minutes: 30
