@@ -247,9 +247,6 @@ internal static partial class ReplicaLogLines
         + "and restart that node")]
     public static partial void MemberAddressWrong(ILogger logger, NodeId node, string configured, string known);
 
-    [LoggerMessage(LogLevel.Warning, "{Text}")]
-    public static partial void Unknown(ILogger logger, string text);
-
     /// <summary>
     /// The alternative lines for events that have two texts. They need a separate class, because one class cannot use an event
     /// name twice.
