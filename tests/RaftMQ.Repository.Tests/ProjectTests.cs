@@ -132,6 +132,18 @@ public sealed partial class ProjectTests
             ignoreOrder: true);
     }
 
+    /// <summary>The analyzer ignores a symbol that does not exist, so a move would lift its ban.</summary>
+    [Fact]
+    public void Every_banned_symbol_of_the_product_exists()
+    {
+        string[] symbols = [.. Repository.Lines("src/BannedSymbols.Protocols.txt").Select(line => line.Split(';')[0][2..])];
+
+        symbols.ShouldNotBeEmpty();
+        symbols.Select(symbol => $"src/RaftMQ.{symbol["RaftMQ.".Length..].Replace('.', '/')}")
+            .Where(path => !Repository.Files.Contains($"{path}.cs") && !Repository.Sources(path).Any())
+            .ShouldBeEmpty();
+    }
+
     [Fact]
     public void Every_package_says_why_it_is_there()
     {

@@ -51,7 +51,7 @@ public closed record QueueRequest
     /// <summary>Names the client in the events of the request; null to leave it unnamed.</summary>
     public ClientLabel? Label { get; init; }
 
-    /// <summary>The maximum number of messages that the request publishes, delivers or settles; at least 1.</summary>
+    /// <summary>The maximum number of messages that the request publishes, delivers or settles; otherwise 1.</summary>
     internal int Messages { get; private protected init; }
 
     /// <summary>Creates one request from a list of publishes, which are sent and completed together. Empties the list.</summary>
