@@ -130,7 +130,15 @@ public static class UserRules
     internal static string? FaultOfPattern(string pattern, bool hasVariables)
     {
         string? error;
-        _ = hasVariables ? TopicPattern.Compile(pattern, out error) : RegexParser.Compile(Utf8Text.Of(pattern), out error);
+        if (hasVariables)
+        {
+            TopicPattern.Compile(pattern, out error);
+        }
+        else
+        {
+            RegexParser.Compile(Utf8Text.Of(pattern), out error);
+        }
+
         return error;
     }
 
